@@ -228,7 +228,8 @@ static void do_ready(struct rn_parent *p) {
   rn_upgrade_ready(p);
 }
 
-/* A parcel is about the running data plane, and ends with it. It replaces the last one. After an error the caller must close fds. */
+/* A parcel is about the running data plane, and ends with it. It replaces the last one. After an
+ * error the caller must close fds. */
 static int do_parcel(struct rn_parent *p, const int *fds, size_t fd_count) {
   if (fd_count != 0 && fd_count != RN_PARENT_PARCEL_FDS)
     return RN_ERR_INVAL;

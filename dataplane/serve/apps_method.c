@@ -238,7 +238,8 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
   return RN_OK;
 }
 
-/* When the last application of a method has ended, its calls wait for apps.grace. They also wait while it drains, because its successor may start only afterwards. */
+/* When the last application of a method has ended, its calls wait for apps.grace. They also wait
+ * while it drains, because its successor may start only afterwards. */
 static void leave(struct app_method *m, const struct attached *app) {
   if (((m->desk.runners | m->leavers) & app_bit(app)) == 0)
     return;

@@ -333,7 +333,8 @@ uint32_t apps_read(struct apps *a, struct attached *app);
 void apps_up_ended(struct app_call *c);
 /* The same, after an error to the client: there is no memory for the answer. */
 void apps_up_fail(struct apps *a, struct app_call *c);
-/* Begins `part` of the `total` bytes that an answer or item has left. False: the RPC call is over. */
+/* Begins `part` of the `total` bytes that an answer or item has left. False: the RPC call is
+ * over. */
 bool apps_up_begin(struct apps *a, struct app_call *c, uint32_t total, uint32_t part);
 
 /* apps_room.c */

@@ -34,7 +34,8 @@
 #define RN_CONFIG_ROUTE_TIMEOUT_NS   UINT64_C(30000000000)
 
 /* Times after a method's last service has gone. With apps.grace auto, the node keeps apps.tags for
- * the first, and calls wait for the second. The method is known for the third, or a longer grace. */
+ * the first, and calls wait for the second. The method is known for the third, or a longer
+ * grace. */
 #define RN_CONFIG_RESTART_NS UINT64_C(5000000000)
 #define RN_CONFIG_GRACE_NS   UINT64_C(60000000000)
 #define RN_CONFIG_KNOWN_NS   UINT64_C(600000000000)

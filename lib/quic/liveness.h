@@ -50,8 +50,8 @@ bool rn_quic_has_unsent(const struct rn_quic *q);
 /* ---- silent servers ----
  *
  * Clients and directors share this rule. Silence proves nothing: the server may be paused, or a
- * link may be down. So a silent connection gets no new calls, but stays open until its idle timeout,
- * and gets PINGs. The verdicts count PINGs, so a pause of this program leads to none.
+ * link may be down. So a silent connection gets no new calls, but stays open until its idle
+ * timeout, and gets PINGs. The verdicts count PINGs, so a pause of this program leads to none.
  *
  * Only proof of a restart closes the connection sooner, with RN_QUIC_CLOSE_RESET:
  *

@@ -107,8 +107,8 @@ static void book_window(struct rn_rpc_client_call *c, uint64_t extra) {
 }
 
 /* Gives credit for n bytes of items that the user has taken, and more or less to change the window
- * (flow/tuning.h). A window shrinks by at most half of n, or a server with rpc.min_rate would see no
- * reader at all. */
+ * (flow/tuning.h). A window shrinks by at most half of n, or a server with rpc.min_rate would see
+ * no reader at all. */
 static void credit_items(struct rn_rpc_client_call *c, size_t n) {
   struct rn_rpc_client *v = c->v;
   struct rn_tuning *t = &c->tuning;

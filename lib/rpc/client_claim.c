@@ -1,7 +1,7 @@
 /* lib/rpc/client_claim.c: the stream of a dispatcher's claim (wire/claim.h).
  *
- * A claim has no memory of its own. The user of its stream is no pointer: it has the number of bytes
- * that were read in its lowest byte, and the grant's value above that. */
+ * A claim has no memory of its own. The user of its stream is no pointer: it has the number of
+ * bytes that were read in its lowest byte, and the grant's value above that. */
 #include "quic/window.h"
 #include "rpc/client.h"
 #include "util/err.h"

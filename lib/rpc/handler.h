@@ -126,11 +126,11 @@ void rn_call_reply(struct rn_call *c, const void *data, size_t len);
 /* Unary: answers with the request's own params, without a copy where they were gathered in a
  * buffer. */
 void rn_call_reply_params(struct rn_call *c);
-/* Ends the call with an error. Of st it takes code, text, and DETAILS, NOT_RUN, NO_ROOM, IDEMPOTENT and ATTEMPTS if `has` names
- * them. The text is UTF-8; above 1,000 bytes it is cut after the last character that fits. The peer
- * of a streaming call gets one error item and the end, and over h3 no text. A text that says that
- * the call has not run gets a few words added, unless NOT_RUN is set too: RN_WIRE_DRAINING,
- * RN_WIRE_NO_WORKERS and that of rn_wire_is_unknown_method. */
+/* Ends the call with an error. Of st it takes code, text, and DETAILS, NOT_RUN, NO_ROOM, IDEMPOTENT
+ * and ATTEMPTS if `has` names them. The text is UTF-8; above 1,000 bytes it is cut after the last
+ * character that fits. The peer of a streaming call gets one error item and the end, and over h3 no
+ * text. A text that says that the call has not run gets a few words added, unless NOT_RUN is set
+ * too: RN_WIRE_DRAINING, RN_WIRE_NO_WORKERS and that of rn_wire_is_unknown_method. */
 void rn_call_fail(struct rn_call *c, const struct rn_status *st);
 /* The same with the code of the text: rn_code_of_text. */
 void rn_call_error(struct rn_call *c, const char *text, size_t len);

@@ -15,13 +15,13 @@ struct rn_overload {
 uint64_t rn_overload_budget_ns(const struct rn_overload *o, const struct rn_queue_entry *w,
                                uint64_t now_ns);
 
-/* What a call has time for if it begins now. */
 enum rn_prospect {
   RN_FITS_NOTHING,
   RN_FITS_QUICK,
   RN_FITS_EASILY, /* a quick job would end within the first half of its time */
   RN_FITS_LONG,
 };
+/* What a call has time for if it begins now. */
 enum rn_prospect rn_overload_prospect(const struct rn_overload *o, const struct rn_queue_entry *w,
                                       uint64_t now_ns);
 

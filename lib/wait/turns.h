@@ -67,6 +67,7 @@ static inline struct rn_queue_entry *rn_turns_first(const struct rn_turns *t) {
   return t->count > 0 ? rn_turns_entry(t->clients.next) : NULL;
 }
 
+/* w waits from now on. If its client had no call waiting, its turn is at turn_ns. */
 void rn_turns_join(struct rn_turns *t, struct rn_queue_entry *w, uint64_t turn_ns);
 /* w's caller keeps its turn. */
 void rn_turns_leave(struct rn_turns *t, struct rn_queue_entry *w);

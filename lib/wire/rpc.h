@@ -46,7 +46,6 @@ static inline bool rn_wire_is_draining(const char *error, size_t len) {
 /* The beginning of each text with which a node refuses a call for overload. */
 #define RN_WIRE_OVERLOADED "Internal error: server overloaded"
 #define RN_WIRE_LOST       "Internal error: the application that served this call has ended"
-#define RN_WIRE_SHED       RN_WIRE_OVERLOADED ": the call would not be served before its deadline"
 
 static inline bool rn_wire_is_overloaded(const char *error, size_t len) {
   const size_t bytes = sizeof(RN_WIRE_OVERLOADED) - 1;

@@ -7,8 +7,8 @@
  *                       <---    a WORKER for each worker that has the tags, then COMPLETE
  *                       <---    a WORKER or a GONE for each change
  *
- * COMPLETE may go on with the last departure of such a worker: its age in milliseconds as a u32, and
- * the tags that it had. So a new client can wait for a worker that restarts. */
+ * COMPLETE may go on with the last departure of such a worker: its age in milliseconds as a u32,
+ * and the tags that it had. So a new client can wait for a worker that restarts. */
 #pragma once
 #include <stdint.h>
 

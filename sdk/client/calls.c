@@ -1,5 +1,6 @@
-/* sdk/client/calls.c: the unary calls of librpcnet, as jobs (client/job.h). A call keeps its request
- * to its end, so it can always be sent again. Every call ends in rn_calls_answer, which frees it. */
+/* sdk/client/calls.c: the unary calls of librpcnet, as jobs (client/job.h). A call keeps its
+ * request to its end, so it can always be sent again. Every call ends in rn_calls_answer, which
+ * frees it. */
 #include "client/calls.h"
 
 #include <stdlib.h>

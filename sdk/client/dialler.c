@@ -253,7 +253,8 @@ static bool dial(struct rn_dialler *d, const struct rn_found *to) {
   return dialled;
 }
 
-/* A name that is slow has its turn as an address that is silent: others wait RN_DIAL_NEXT_NS for it. */
+/* A name that is slow has its turn as an address that is silent: others wait RN_DIAL_NEXT_NS for
+ * it. */
 static void dial_next(struct rn_dialler *d) {
   const uint64_t waited_ns = dialler_now(d) - d->round_ns;
   const struct rn_lookup_order order = { d->used.addr, waited_ns >= RN_DIAL_NEXT_NS, d->more };

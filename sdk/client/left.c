@@ -29,7 +29,7 @@ bool rn_left_add(struct rn_left *l, struct rn_quic_conn *c, const struct rn_quic
   return true;
 }
 
-/* l->count: c is none of these. */
+/* l->count: c is not among them. */
 static uint32_t idx_of(const struct rn_left *l, const struct rn_quic_conn *c) {
   uint32_t i = 0;
   while (i < l->count && l->conns[i].conn != c)

@@ -232,8 +232,9 @@ static void on_held_long_enough(struct rn_timer *t) {
     stop_sending(s);
 }
 
-/* With the lock held: keeps an item that was sent. Flow control bounds what is kept while the stream
- * waits at its server. Once the user has ended its input, keeping the rest takes no more memory. */
+/* With the lock held: keeps an item that was sent. Flow control bounds what is kept while the
+ * stream waits at its server. Once the user has ended its input, keeping the rest takes no more
+ * memory. */
 static void keep(struct rpcnet_stream *s, struct piece *p) {
   const size_t most = keep_bytes(s) + (s->job.idempotent ? s->job.cl->options.max_bytes : 0);
   p->next = NULL;

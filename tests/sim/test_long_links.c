@@ -365,7 +365,8 @@ TEST_WITH(the_streams_of_a_client_share_a_limit_for_their_windows, NULL, end) {
     assert_in_range(readers[i].bytes / ITEM_BYTES, 8, 11);
 }
 
-/* The worker must see that its items are read all along, or a set rpc.min_rate would end the call. */
+/* The worker must see that its items are read all along, or a set rpc.min_rate would end the
+ * call. */
 static void read_slowly(unsigned int seconds) {
   for (unsigned int s = 0; s < seconds; s += 5) {
     const uint64_t before = world.workers[0].host->link.bytes;

@@ -109,7 +109,7 @@ struct body *room_for_message(struct rn_call *c, enum body_use use, size_t block
 bool room_lets_wait(struct rn_call *c);
 /* Whether there is so much room that an announced length may be believed. */
 bool room_is_ample(const struct rn_rpc_server *v, size_t block);
-/* Whether there is so much room that more bytes may be kept for a reader without credit. */
+/* Whether there is enough room to keep more bytes for a reader without credit. */
 bool room_is_plentiful(const struct rn_rpc_server *v, size_t bytes);
 /* Lets c wait until its body can be replaced with a block of one of these sizes. */
 void room_await(struct rn_call *c, size_t block, size_t step);

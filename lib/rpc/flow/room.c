@@ -71,7 +71,8 @@ static uint16_t bucket_of(const struct rn_quic_stream *s, uint32_t key) {
   return (uint16_t)((caller_of(s, key) * UINT64_C(0x9e3779b97f4a7c15)) >> (64 - FLOW_CALLER_BITS));
 }
 
-/* The keys of a proxy divide its share, so that one caller's batch keeps no other out of a queue. */
+/* The keys of a proxy divide its share, so that one caller's batch keeps no other out of a
+ * queue. */
 static bool has_room_to_wait(const struct rn_call *c, size_t block) {
   const struct room *r = &c->v->room;
   const uint32_t key = rn_call_caller_key(c);

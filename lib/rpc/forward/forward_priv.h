@@ -49,7 +49,7 @@ struct fwd_buf {
 
 /* ---- one worker's part in a call ---- */
 
-/*   NONE --picked--> WAITING --connection--> OPEN        Each of them may end, and is NONE again. */
+/*   NONE --picked--> WAITING --connection--> OPEN      Each of them may end, and is NONE again. */
 enum try_state { TRY_NONE, TRY_WAITING, TRY_OPEN };
 
 struct fwd_try {
@@ -317,8 +317,8 @@ struct fwd_first {
   const struct rn_context *context;
 };
 /* Picks a worker for try t: the call has none, or t is its hedge. first: what the call came with;
- * NULL: use the bytes that are kept. RN_OK: a worker is being asked. RN_ERR_AGAIN: the call may wait
- * for one, see queue_wait. RN_ERR_LIMIT, or RN_ERR_NOENT: there is no worker. */
+ * NULL: use the bytes that are kept. RN_OK: a worker is being asked. RN_ERR_AGAIN: the call may
+ * wait for one, see queue_wait. RN_ERR_LIMIT, or RN_ERR_NOENT: there is no worker. */
 int try_begin(struct fwd_call *k, struct fwd_try *t, const struct fwd_first *first);
 /* The call as ops->pick sees it. Kept bytes are copied to head. */
 struct rn_forward_question try_question(struct fwd_call *k, const struct fwd_first *first,

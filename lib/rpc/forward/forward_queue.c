@@ -147,8 +147,8 @@ static bool on_is_stalled(void *ctx, const struct rn_dispatch_job *job) {
          rn_gauge_is_stalled(f->server, rn_quic_stream_conn(k->client));
 }
 
-/* We see only the calls that wait on this lcore. The worker tells of the others: while they wait for
- * the slot of an incomplete message, that stream gets WANTED_BYTES of credit each second. */
+/* We see only the calls that wait on this lcore. The worker tells of the others: while they wait
+ * for the slot of an incomplete message, that stream gets WANTED_BYTES of credit each second. */
 void queue_note_credit(const struct fwd_try *t) {
   struct fwd_flow *flow = &t->call->flow;
   const uint32_t credit = (uint32_t)rn_quic_stream_credit_end(t->s);
@@ -172,7 +172,8 @@ enum rn_reason queue_judge(struct fwd_call *k) {
   const bool others_wait = (flow->is_wanted && now_ns >= call_caller(k)->claims_until_ns) ||
                            rn_dispatch_others_wait(d, &k->job, t->count);
   flow->is_wanted = false;
-  /* Under max_per_worker, rpc.min_rate is up to us too: the worker does not know that calls wait. */
+  /* Under max_per_worker, rpc.min_rate is up to us too: the worker does not know that calls
+   * wait. */
   if (!(k->request == REQUEST_PARTIAL && others_wait) &&
       !(t->count != RN_PLACES_NONE && rn_dispatch_is_wanted(d, t->count)))
     return RN_REASON_NONE;
@@ -191,7 +192,7 @@ enum rn_reason queue_judge(struct fwd_call *k) {
 
 /* ---- reloads and drains ---- */
 
-/* act may end any call, also another one. */
+/* act may end any call, not only its own. */
 static void for_each_waiting(struct rn_forward *f, void (*act)(struct fwd_call *k)) {
   struct rn_list left;
   rn_list_init(&left);

@@ -224,7 +224,8 @@ void status_translate(struct fwd_try *t, const uint8_t *data, size_t len, bool f
   }
   if (err == RN_ERR_SHORT && k->response == RESPONSE_AWAITED &&
       try_is_live(&k->tries[0]) != try_is_live(&k->tries[1])) {
-    /* The rest of the block may still send the call elsewhere, but no hedge may answer meanwhile. */
+    /* The rest of the block may still send the call elsewhere, but no hedge may answer
+     * meanwhile. */
     k->replay = (uint8_t)rn_least(k->replay, REPLAY_RETRY);
     return;
   }

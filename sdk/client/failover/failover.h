@@ -38,7 +38,8 @@
 #include "util/rng.h"
 
 /* The time of one pass of the search. Calls wait for one pass before a poor server will do, and a
- * server that was left, or had no worker, sits one out. After a pause of that length, the search begins anew. */
+ * server that was left, or had no worker, sits one out. After a pause of that length, the search
+ * begins anew. */
 #define RN_FAILOVER_PASS_NS    UINT64_C(2000000000)
 #define RN_FAILOVER_NAME_BYTES 64u
 

@@ -1,5 +1,5 @@
-/* tests/sim/harmless/lcores.h: the data plane of a simulated node. Its lcores are the product's, with all
- * modules but plugins. Only their loop is replaced, by one that never waits. */
+/* tests/sim/harmless/lcores.h: the data plane of a simulated node. Its lcores are the product's,
+ * with all modules but plugins. Only their loop is replaced, by one that never waits. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* tests/sim/harmless/machine.h: simulated machines, each with a link to one switch.
  *
- * machine.c replaces libc's clocks, timers and randomness for the whole process. Unix sockets, eventfds
- * and shared memory are real: they take no time, so a seed repeats exactly. */
+ * machine.c replaces libc's clocks, timers and randomness for the whole process. Unix sockets,
+ * eventfds and shared memory are real: they take no time, so a seed repeats exactly. */
 #pragma once
 #include "harness/link.h"
 #include "plan.h"
@@ -40,7 +40,8 @@ extern uint64_t machine_now_ns;
 void machines_start(const struct plan *p);
 /* A time of the plan on that clock. */
 uint64_t machine_time_ns(uint32_t plan_ms);
-/* Advances the clock until a machine has work, and makes it the running one. NULL: until_ns came first. */
+/* Advances the clock until a machine has work, and makes it the running one. NULL: until_ns came
+ * first. */
 struct machine *machines_next(uint64_t until_ns);
 
 /* Takes up to MACHINE_BURST datagrams that have arrived. They are valid until the next call. */

@@ -33,7 +33,8 @@ static uint32_t spread(struct draw *d, double least, double most) {
   return (uint32_t)(least * pow(fmax(most / least, 1), rn_rng_unit(&d->rng)));
 }
 
-/* As spread, but half of the results are in the highest power of ten, where limits and timers are. */
+/* As spread, but half of the results are in the highest power of ten, where limits and timers
+ * are. */
 static uint32_t spread_high(struct draw *d, double least, double most) {
   return spread(d, one_in(d, 2) ? least : fmax(least, most / 10), most);
 }
@@ -140,7 +141,8 @@ static double room_ms(const struct draw *d, const struct plan_burst *b) {
   return b->takes_slot ? d->span_ms / 2 / ceil(b->count / slots) : d->span_ms;
 }
 
-/* The same for the size of each message. Bytes cost the most to simulate, so few bursts have many. */
+/* The same for the size of each message. Bytes cost the most to simulate, so few bursts have
+ * many. */
 static double room_bytes(struct draw *d, const struct plan_burst *b, uint32_t messages) {
   const struct plan_host *h = &d->plan->hosts[d->plan->callers[b->caller].host];
   const double budget = d->is_heavy && b->count > 1 ? 1.5e8

@@ -1,5 +1,5 @@
-/* tests/sim/harmless/plan.h: what a seed draws for the test of the harmless caller, and which of its
- * calls must succeed. The simulation and the run with real processes play the same plans.
+/* tests/sim/harmless/plan.h: what a seed draws for the test of the harmless caller, and which of
+ * its calls must succeed. The simulation and the run with real processes play the same plans.
  *
  * Times count from the moment at which the cluster is ready. */
 #pragma once
@@ -54,8 +54,8 @@ enum plan_kind { KIND_UNARY, KIND_IDEMPOTENT, KIND_STREAM };
 
 enum plan_verdict {
   VERDICT_MUST,
-  /* The call may be sent to a node that is cut off, while another one answers. It may then fail as
-   * UNAVAILABLE, unless a handler had begun it by begun_by_ms. */
+  /* The call may be sent to a node that is cut off, while a second node answers. It may then fail
+   * as UNAVAILABLE, unless a handler had begun it by begun_by_ms. */
   VERDICT_BEGUN,
   VERDICT_MAY,
 };
@@ -64,7 +64,8 @@ struct plan_messages {
   uint32_t count, bytes, gap_ms;
 };
 
-/* Equal calls that start together. The caller sends `up`. The handler then works, and sends `down`. */
+/* Equal calls that start together. The caller sends `up`. The handler then works, and sends
+ * `down`. */
 struct plan_burst {
   uint32_t first, count; /* the numbers of its calls */
   uint32_t caller;
@@ -91,8 +92,8 @@ struct plan {
   struct plan_burst bursts[PLAN_BURSTS];
 };
 
-/* plan.c: draws a plan with its verdicts. `seconds` bounds starts, pauses and the work of each burst.
- * The deadlines of harmless callers are `slack` times as long as their verdicts assume. */
+/* plan.c: draws a plan with its verdicts. `seconds` bounds starts, pauses and the work of each
+ * burst. The deadlines of harmless callers are `slack` times as long as their verdicts assume. */
 void plan_draw(struct plan *p, uint64_t seed, uint32_t seconds, uint32_t slack);
 
 /* reference.c: sets reference_ms of each burst, and the verdict that it has with time to spare. */

@@ -1,5 +1,6 @@
-/* tests/sim/harmless/port.c: what an lcore asks of its port, on a simulated machine. The linker takes this
- * file in place of dataplane/port, so that the simulation needs neither frames nor DPDK. */
+/* tests/sim/harmless/port.c: what an lcore asks of its port, on a simulated machine. The linker
+ * takes this file in place of dataplane/port, so that the simulation needs neither frames nor
+ * DPDK. */
 #include "dataplane/lcore.h"
 #include "machine.h"
 

@@ -2,8 +2,8 @@
  *
  * In the reference queue, callers take turns, no call is preempted, and no slot idles while a call
  * that may use it waits. Such a queue has many valid orders, and a millisecond can decide whether a
- * short call gets its slot before a long one. So this file computes the latest end of each call over
- * all orders, by response-time analysis:
+ * short call gets its slot before a long one. So this file computes the latest end of each call
+ * over all orders, by response-time analysis:
  *
  *   start | events | others' bytes | wait for a slot | own bytes, pauses and work | end
  *
@@ -14,8 +14,8 @@
 #include "plan.h"
 
 /* Times that the manual states. */
-#define GRACE_MS    60000.0 /* a call waits so long for a service that has gone */
-#define OWED_MS     5000.0  /* a client that owes the rest of a message keeps its slot so long */
+#define GRACE_MS    60000.0 /* a call waits this long for a service that has gone */
+#define OWED_MS     5000.0  /* a client that owes the rest of a message keeps its slot this long */
 #define IDLE_MS     30000.0 /* quic.max_idle_timeout */
 #define ANNOUNCE_MS 3000.0  /* a node tells the cluster before it drains */
 #define GOSSIP_MS   3000.0  /* a few rounds, in which news reaches all members */
@@ -113,8 +113,9 @@ static double traffic_ms(const struct reference *r, const struct bound *b) {
   return ms;
 }
 
-/* Sets ahead[i] to the calls of burst i that may hold a slot while b waits. Another caller has those
- * that run already, and its turns. Turns may nest: a proxy's callers divide the proxy's turn. */
+/* Sets ahead[i] to the calls of burst i that may hold a slot while b waits. Another caller has
+ * those that run already, and its turns. Turns may nest: a proxy's callers divide the proxy's
+ * turn. */
 static void count_ahead(const struct reference *r, const struct bound *b, double *ahead) {
   double own = 0;
   for (const struct bound *o = r->of; o < r->end; o++) {
@@ -162,8 +163,8 @@ static double drain_ms(const struct reference *r, const struct plan_event *e) {
   return ANNOUNCE_MS + ms;
 }
 
-/* For how long the event's host may take no new call. Retransmissions double their intervals, so they
- * can double a time without packets. */
+/* For how long the event's host may take no new call. Retransmissions double their intervals, so
+ * they can double a time without packets. */
 static double away_ms(const struct reference *r, const struct plan_event *e) {
   switch (e->kind) {
   case EVENT_REDEPLOY:

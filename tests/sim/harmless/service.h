@@ -1,4 +1,5 @@
-/* tests/sim/harmless/service.h: a process on librpcnet-app, whose handlers do what the plan says. */
+/* tests/sim/harmless/service.h: a process on librpcnet-app, whose handlers do what the plan
+ * says. */
 #pragma once
 #include "record.h"
 

@@ -1,5 +1,5 @@
-/* tests/sim/harmless/sockets.c: the UDP sockets of librpcnet, on a simulated machine. The linker takes
- * this file in place of sdk/client/socket/udp.c and sdk/client/refusal.c. */
+/* tests/sim/harmless/sockets.c: the UDP sockets of librpcnet, on a simulated machine. The linker
+ * takes this file in place of sdk/client/socket/udp.c and sdk/client/refusal.c. */
 #include <stdlib.h>
 
 #include "client/refusal.h"

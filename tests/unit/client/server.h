@@ -61,8 +61,8 @@ void server_fail(struct server *s, uint8_t code);
 /* From now on refuses `count` and `upload` with this text and its code, as not run; NULL: it does
  * not. An open `upload` is refused at its end. The text is not copied. */
 void server_excuse(struct server *s, const char *text);
-/* Ends the next calls of `count` and `upload` with this status, once their requests are complete. It
- * is not copied. Calls with the caller key SERVER_SPARED_KEY are served, and so are those
+/* Ends the next calls of `count` and `upload` with this status, once their requests are complete.
+ * It is not copied. Calls with the caller key SERVER_SPARED_KEY are served, and so are those
  * without the field STANDBY if st->has names it. st NULL: the calls are reset. */
 void server_set_back(struct server *s, const struct rn_status *st, uint32_t times);
 #define SERVER_SPARED_KEY 7u

@@ -52,7 +52,7 @@ static struct rpcnet_answer *run(struct fix *f, bool is_stream, size_t len, uint
   return a;
 }
 
-/* A large call, and then a large stream, meet this status so many times. */
+/* A large call, and then a large stream, meet this status the given number of times. */
 static void expect_both(struct fix *f, const struct rn_status *st, uint32_t times, bool succeed,
                         uint32_t attempts) {
   for (int is_stream = 0; is_stream < 2; is_stream++) {

@@ -1,4 +1,5 @@
-/* tests/unit/rpc/pool_fix.h: for the pool's tests: a node with a pool, its servers and its callers. */
+/* tests/unit/rpc/pool_fix.h: for the pool's tests: a node with a pool, its servers and its
+ * callers. */
 #pragma once
 #include "rn_test.h"
 

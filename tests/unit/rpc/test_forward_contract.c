@@ -250,8 +250,8 @@ struct feeder {
   bool within_item, trickles, is_wanted, has_call;
 };
 
-/* A client opens a stream. Only the worker knows whether others wait. Returns after how many seconds
- * the director has ended the stream; 0: it has not. */
+/* A client opens a stream. Only the worker knows whether others wait. Returns after how many
+ * seconds the director has ended the stream; 0: it has not. */
 static uint32_t seconds_of(struct feeder f) {
   static const uint8_t head[] = "\0\4\0\0\0feed";
   struct rn_quic_stream *s = NULL;

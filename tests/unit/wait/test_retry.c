@@ -49,8 +49,8 @@ TEST(each_failure_has_its_verdict_and_its_limit) {
   }
 }
 
-/* One call through `hops` hops to an idempotent service that always crashes. `keepers` has a bit for
- * each hop that keeps the request. Returns what the first of these hops reports. */
+/* One call through `hops` hops to an idempotent service that always crashes. `keepers` has a bit
+ * for each hop that keeps the request. Returns what the first of these hops reports. */
 static struct rn_setback call_through(uint32_t hops, uint32_t keepers, uint8_t attempts,
                                       uint32_t *crashes) {
   struct rn_retry r = { .attempts = attempts };

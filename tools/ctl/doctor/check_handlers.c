@@ -7,7 +7,8 @@ struct culprit {
   bool is_hung; /* they have all slots of the method */
 };
 
-/* A method that shares its slots can be hung without such a handler of its own. It is no culprit. */
+/* A method that shares its slots can be hung without such a handler of its own. It is no
+ * culprit. */
 static void find_worst(yyjson_val *app, struct culprit *worst) {
   yyjson_val *methods = yyjson_obj_get(app, "methods"), *m = NULL;
   size_t i = 0, count = 0;
