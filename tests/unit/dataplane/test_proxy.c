@@ -15,7 +15,6 @@ static uint32_t most = 64;  /* the route's max_in_flight; there are 16 connectio
 static enum rn_strategy strategy;
 static bool idempotent = true;
 static uint8_t worker_flags;
-static uint64_t speakers; /* for director_world_speak in the next test */
 
 static void *part(uint32_t i, size_t n) {
   bytes[i] = n;
@@ -58,9 +57,6 @@ static int start(void **state) {
   static struct rn_stats_page page;
   (void)state;
   world_prepare();
-  if (speakers != 0)
-    director_world_speak(world, speakers);
-  speakers = 0;
   world_start();
   topo = (struct rn_topo){
     .lcore_count = 1,
@@ -542,21 +538,14 @@ static void suspects_get_new_calls_but_none_that_can_wait_for_a_better_worker(vo
   assert_int_equal(count_good(o, 4), 4);
 }
 
-static int start_queueing_with_blocks(void **state) {
-  speakers = 1;
-  return start_queueing(state);
-}
-
-static void a_draining_director_gives_its_queue_back_to_clients_that_retry(void **state) {
+static void a_draining_director_serves_the_queue_of_clients_that_cannot_retry(void **state) {
   struct outcome o[4] = { 0 };
   (void)state;
   begin_jobs(o, 4, 150);
   assert_int_equal(
       rn_module_proxy.message(forwarding, &(struct rn_msg){ .type = RN_MSG_CTL_DRAIN }), RN_OK);
-  run_ms(20);
-  assert_int_equal(strstr(o[3].text, RN_WIRE_DRAINING) != NULL, world->client_blocks);
-  run_ms(350);
-  assert_int_equal(count_good(o, 4), world->client_blocks ? 3 : 4);
+  run_ms(370);
+  assert_int_equal(count_good(o, 4), 4);
 }
 
 static void new_calls_wait_out_the_grace_of_an_idle_worker(void **state) {
@@ -686,9 +675,7 @@ int main(void) {
     CASE(an_idempotent_call_goes_on_to_a_worker_that_has_the_method, start),
     CASE(another_call_is_not_repeated_after_unknown_method, start_once),
     CASE(a_method_that_no_worker_has_stays_unknown, start),
-    CASE(a_draining_director_gives_its_queue_back_to_clients_that_retry, start_queueing),
-    CASE(a_draining_director_gives_its_queue_back_to_clients_that_retry,
-         start_queueing_with_blocks),
+    CASE(a_draining_director_serves_the_queue_of_clients_that_cannot_retry, start_queueing),
     CASE(new_calls_wait_out_the_grace_of_an_idle_worker, start_once),
     CASE(a_slow_upload_loses_its_place_to_a_call_that_waits, start_queueing),
     CASE(an_upload_above_the_least_rate_keeps_its_place, start_queueing),

@@ -227,6 +227,16 @@ TEST_WITH(a_call_that_crosses_the_close_of_a_drained_worker_goes_on, setup, fini
   succeeds(&jobs[0]);
 }
 
+TEST_WITH(a_draining_director_gives_back_only_the_calls_that_wait, setup, finish) {
+  world->dir.routes[0].cfg.max_per_worker = 1;
+  submit(&jobs[0], 1);
+  submit(&jobs[1], 1);
+  rn_forward_drain(world->dir.forward);
+  run_ms(20);
+  assert_int_equal(jobs[1].setback.kind, RN_SETBACK_DRAINING);
+  succeeds(&jobs[0]);
+}
+
 /* ---- callers behind a gateway ---- */
 
 TEST_WITH(a_batch_leaves_buffers_and_a_turn_to_another_user, setup, finish) {
