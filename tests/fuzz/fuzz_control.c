@@ -184,7 +184,8 @@ static void on_signed(void *arg, const struct rn_sign_job *j) {
 }
 
 static void send_message(struct lcore *l, struct fuzz_in *in) {
-  uint8_t fixed[64], tail[512], type = fuzz_u8(in) % (RN_MSG_TYPE_COUNT + 1);
+  uint8_t fixed[offsetof(struct rn_msg, tail)], tail[512],
+      type = fuzz_u8(in) % (RN_MSG_TYPE_COUNT + 1);
   size_t n = fuzz_le(in, 2) % sizeof(tail);
   memset(fixed, fuzz_u8(in), sizeof(fixed));
   memset(tail, fixed[0], sizeof(tail));

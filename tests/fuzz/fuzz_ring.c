@@ -113,7 +113,7 @@ static void fill(uint8_t *p, size_t n, uint8_t number) {
 }
 
 static void push(struct world *w, struct fuzz_in *in) {
-  static uint8_t fixed[64], tail[1024];
+  static uint8_t fixed[offsetof(struct rn_msg, tail)], tail[1024];
   uint8_t type = fuzz_u8(in), number = ++w->number;
   size_t tail_bytes = fuzz_le(in, 2) % sizeof(tail);
   if (!w->tx_ok)
