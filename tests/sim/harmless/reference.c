@@ -272,9 +272,9 @@ static enum plan_verdict verdict_at(const struct reference *r, const struct boun
     return may_owe && burst->takes_slot && 2.0 * e->for_ms + PROBE_MS > OWED_MS ? VERDICT_MAY
                                                                                 : VERDICT_MUST;
   }
-  const bool has_other = peers_of(b, e->target) != 1u << e->target; /* clause 3 */
-  return has_other && !may_repeat && burst->at_ms <= e->at_ms + e->for_ms ? VERDICT_BEGUN
-                                                                          : VERDICT_MUST;
+  /* Clause 3. Only the service marks a method as idempotent, and a silent node cannot say so. */
+  const bool has_other = peers_of(b, e->target) != 1u << e->target;
+  return has_other && burst->at_ms <= e->at_ms + e->for_ms ? VERDICT_BEGUN : VERDICT_MUST;
 }
 
 static void judge(const struct reference *r, const struct bound *b, struct plan_burst *out) {
