@@ -242,7 +242,12 @@ static inline const uint8_t *usual_get(const uint8_t *p, const uint8_t *end, str
     *has |= RN_HAS(TIME_LEFT);
     p += 2 + p[1];
   }
-  if (end - p >= 2 + 2 + 6 && p[0] == RN_FIELD_NO_QUEUE && p[1] == 0) { /* as a director goes on */
+  if (end - p >= 2 + 4 && p[0] == RN_FIELD_CALLER_KEY && p[1] == 4) { /* as a director goes on */
+    x->caller_key = rn_wire_u32(p + 2);
+    *has |= RN_HAS(CALLER_KEY);
+    p += 2 + 4;
+  }
+  if (end - p >= 2 + 2 + 6 && p[0] == RN_FIELD_NO_QUEUE && p[1] == 0) {
     *has |= RN_HAS(NO_QUEUE);
     p += 2;
     if (p[0] == RN_FIELD_CALLER_ADDR && p[1] == 6) {
