@@ -186,7 +186,8 @@ def job_tables() -> list[Table]:
               "HAProxy stands in front of grpcio, with `maxconn 2`, `leastconn` and `abortonclose`. "
               "Tuned, it also has `timeout queue 300ms`, which suits this deadline and this job.\n\n"
               "The surge is 2 s at five times the capacity, within a load of 70 %, and callers try three times. Its figure is for the calls that begin "
-              "2 s after it or later. The batch is 160 calls at once, which need 2 s and have a deadline of 2.5 s.")
+              "2 s after it or later. The batch is 160 calls at once, which need 2 s and have a deadline of 2.5 s. "
+              "This run is of version 0.1.1. A call is now shed only shortly before its deadline, so failures take longer than the table says.")
     quantities = (Quantity("goodput_pct", "answered in time, of the capacity", "{:.0f} %".format, True),
                   Quantity("failure_ms", "mean time until a call fails", "{:.0f} ms".format), Quantity("succeeded_pct", "calls that succeed", "{:.1f} %".format, True),
                   Quantity("client_lag_ms", "longest delay of the client itself", "{:.0f} ms".format, compared=False))
