@@ -81,4 +81,5 @@ sim_harmless = executable('test_harmless', 'test_harmless.c', 'harmless/lcores.c
   c_args: '-Drn_inspect_qlog=rn_lcore_inspect_qlog', include_directories: inc, link_with: [harmless_callers, harmless_plan_lib],
   dependencies: [app_dep, control_dep, dep_net, harness_dep, lcore_parts_dep, serve_dep])
 test('sim_harmless', sim_harmless, args: ['--seeds', get_option('b_sanitize').contains('address') ? '2' : '10'], suite: ['sim', 'whole'], timeout: 300)
+test('sim_harmless_draining_director', sim_harmless, args: ['--seed', '470'], suite: ['sim', 'whole'], timeout: 300)
 test('sim_harmless_all', sim_harmless, suite: 'long', timeout: 3600)

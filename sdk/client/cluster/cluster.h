@@ -66,6 +66,7 @@ struct rn_watch {
   bool begun;                      /* the director has sent BEGIN */
   bool missed;                     /* there was no room for a worker of this call */
   bool known;                      /* there was a complete list, at any time */
+  bool is_put_off;                 /* the last call met a director that drains */
   uint32_t refusals;               /* calls in a row that ended without BEGIN */
   uint64_t asked_ns;               /* when the last call began; 0: never */
   uint64_t gone_ns;                /* the last departure before that call; 0: none */

@@ -83,14 +83,22 @@ static void on_item(void *user, struct rn_rpc_client_call *call, const uint8_t *
   }
 }
 
+static void on_head(void *user, const struct rn_status *status) {
+  struct rn_cluster_client *c = user;
+  c->watch.is_put_off = status->code == RPCNET_CODE_UNAVAILABLE;
+}
+
 static void begin_call(struct rn_cluster_client *c, struct rn_quic_conn *conn) {
-  static const struct rn_rpc_stream_events events = { .item = on_item, .done = on_done };
+  static const struct rn_rpc_stream_events events = { .item = on_item,
+                                                      .done = on_done,
+                                                      .head = on_head };
   struct rn_watch *w = &c->watch;
   uint8_t buf[RN_WORKER_LIST_ITEM_BYTES];
   struct rn_bin_writer tags = { .buf = buf, .cap = sizeof(buf) };
   rn_worker_list_put_tags(&tags, &c->tags);
   w->asked_ns = rn_cluster_client_now(c);
   w->conn = conn;
+  w->is_put_off = false;
   if (rn_rpc_client_stream(rn_client_rpc(c->cl->io), conn, RN_ROUTE_WORKER_LIST, 0, &events, c,
                            &w->call) != RN_OK)
     return;
@@ -138,7 +146,7 @@ void rn_watch_ask(struct rn_cluster_client *c) {
 }
 
 bool rn_watch_is_refused(const struct rn_cluster_client *c) {
-  return !c->watch.known && c->watch.call == NULL && all_have_refused(c) &&
+  return !c->watch.known && !c->watch.is_put_off && c->watch.call == NULL && all_have_refused(c) &&
          rn_cluster_client_now(c) < c->watch.asked_ns + AGAIN_NS;
 }
 
