@@ -155,6 +155,7 @@ subdir('sdk/testing')
 subdir('lib/codec')
 subdir('examples')
 subdir('tools')
+subdir('gateway')
 if with_generator
   subdir('tools/rpcnet-gen')
 endif

@@ -18,5 +18,4 @@ install_data('monitoring/dashboard.json', 'monitoring/rpcnet.rules.yml', install
 
 subdir('docgen')
 subdir('bench')
-subdir('gateway')
 subdir('port_test')

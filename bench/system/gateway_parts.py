@@ -51,7 +51,7 @@ class BehindGateway(UdpNode):
         super().start()
         self.launch("env", f"RPCNET_APP_SOCKET={self.node.directory}/run/app.sock", *self.service)
         self.wait_for(lambda: self.said() is not None and '"peers.Echo.Call"' in json.dumps(self.ask("apps")))
-        self.launch(f"{self.build}/tools/gateway/rpcnet-gateway", "--listen", f"{self.addr}:8080", "--http", MONITOR, "--allow", "peers.Echo.*",
+        self.launch(f"{self.build}/gateway/rpcnet-gateway", "--listen", f"{self.addr}:8080", "--http", MONITOR, "--allow", "peers.Echo.*",
                     "--tls-cert", cert, "--tls-key", key, "--ca", cert, *self.options, "127.0.0.1:8080")
         self.wait_for(lambda: "serves at" in self.said())
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "control/config/config_load.h"
-#include "control/config/config_number.h"
+#include "config/number.h"
 
 #define FIELD_OF(s, field) (((struct rn_config_##s *)0)->field)
 

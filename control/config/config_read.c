@@ -4,7 +4,7 @@
 
 #include "control/config/config_expand.h"
 #include "control/config/config_load.h"
-#include "control/config/config_number.h"
+#include "config/number.h"
 #include "control/config/config_value.h"
 #include "control/config/config_yaml.h"
 #include "util/err.h"

@@ -9,7 +9,7 @@
 #include <strings.h>
 
 #include "control/config/config_load.h"
-#include "control/config/config_number.h"
+#include "config/number.h"
 #include "util/addr.h"
 #include "util/err.h"
 

@@ -31,7 +31,7 @@ static bool own_directory(struct rn_program *self) {
 
 static bool find_from(const char *dir, const char *name, char out[PATH_MAX]) {
   static const char *const places[] = { "", "../libexec/rpcnet/", "../control/", "../dataplane/",
-                                        "../tools/gateway/" };
+                                        "../gateway/" };
   for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
     const int len = snprintf(out, PATH_MAX, "%s%s%s", dir, places[i], name);
     if (len > 0 && len < PATH_MAX && access(out, X_OK) == 0)

@@ -14,7 +14,7 @@ class Gateway:
         self.place, self.process, self.log_path, self.tls = place, None, f"{world.work}/{name}.log", tls
         self.host, self.port, self.ca = place.ip4 if tls else "127.0.0.1", port, f"{world.certs}/node.crt"
         self.addr, self.http = f"{self.host}:{port}", f"127.0.0.1:{port + 1}"
-        self.command = [f"{world.build}/tools/gateway/rpcnet-gateway", "--listen", self.addr, "--http", self.http, "--ca", self.ca, "--server-name", "localhost",
+        self.command = [f"{world.build}/gateway/rpcnet-gateway", "--listen", self.addr, "--http", self.http, "--ca", self.ca, "--server-name", "localhost",
                         *(["--tls-cert", self.ca, "--tls-key", f"{world.certs}/node.key"] if tls else []),
                         *(f"--allow={pattern}" for pattern in allow), *options, ",".join(node.addr for node in servers)]
         world.nodes.append(self)

@@ -423,7 +423,7 @@ def the_manual_works(scene):
     start, *calls = "".join(blocks).splitlines()
     for name in "XDG_RUNTIME_DIR", "XDG_STATE_HOME":
         os.environ[name] = scene.world.work
-    env = {**os.environ, "PATH": f"{Path(BUILD, 'tools/gateway').resolve()}:{os.environ['PATH']}", "no_proxy": "*"}
+    env = {**os.environ, "PATH": f"{Path(BUILD, 'gateway').resolve()}:{os.environ['PATH']}", "no_proxy": "*"}
     with dev_node(scene.world.work), Program(f"{scene.world.work}/manual.log", "bash", "-c", f"exec {start.removesuffix('&')}", env=env) as gateway, \
             Program(f"{scene.world.work}/kv.log", sys.executable, "-B", "-m", "kv_server"):
         gateway.awaits("serves at")

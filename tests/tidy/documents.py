@@ -10,7 +10,7 @@ from tree import line_of
 FENCE = re.compile(r"^( *)```([^\n]*)\n(.*?)^ *```$", re.M | re.S)
 GENERATED = "<!-- Made from "
 PAGE_BYTES_MAX = 30_000
-ROOMS = ("bench", "cluster", "control", "dataplane", "debian", "docker", "docs", "examples", "include", "lib", "sdk", "subprojects", "tests", "tools")
+ROOMS = ("bench", "cluster", "control", "dataplane", "debian", "docker", "docs", "examples", "gateway", "include", "lib", "sdk", "subprojects", "tests", "tools")
 
 
 def documents(tree):
@@ -122,7 +122,7 @@ def check_names(tree):
     schema, paths = Schema(tree), set(tree.paths)
     yield from names_of_doctor(tree, schema)
     known = "".join(tree.read(p) for p in tree.paths if p == "docs/reference/metrics.md" or p.startswith(("include/", "sdk/cmake/")))
-    known += " ".join(f"rpcnet_gateway_{name}" for p in paths & {"tools/gateway/metrics.def"} for name in ("calls_total", *re.findall(r'^RN_GW_METRIC\(\w+, +"(\w+)"', tree.read(p), re.M)))
+    known += " ".join(f"rpcnet_gateway_{name}" for p in paths & {"gateway/metrics.def"} for name in ("calls_total", *re.findall(r'^RN_GW_METRIC\(\w+, +"(\w+)"', tree.read(p), re.M)))
     for path, text in documents(tree):
         if GENERATED in text:
             continue

@@ -31,6 +31,7 @@ EDGES = {
     "sdk/app": {"lib/util", "lib/wire", "lib/codec", "lib/ring", "lib/attach", "lib/sys", "include"},
     "sdk/testing": {"lib/util", "lib/wire", "lib/ring", "lib/attach", "lib/sys", "sdk/app", "sdk/client", "include"},
     "tools": LIB | {"lib/codec", "sdk/client", "sdk/app", "cluster", "cluster/balance", "control", "dataplane", "include"},
+    "gateway": LIB | {"lib/codec", "control", "dataplane", "tools", "include"},
     "sdk/python": {"include", "lib/codec"},
     "examples": {"include"},
     "include": set(),
@@ -52,7 +53,7 @@ OF_CONTROL = {
     **{f"control/{folder}": FEATURE_FOLDERS | {"node", "config", "shared"} for folder in FEATURE_FOLDERS | {"node"}},
     "tools/ctl": {"config", "shared", "host"},
     "tools/docgen": {"config"},
-    "tools/gateway": {"config/config_number.h", "shared/lookup_calls.h"},
+    "gateway": {"shared/lookup_calls.h"},
     "tools/bench": {"supervisor/port_attach.h"},
     "tools/port_test": {"config", "supervisor/port_attach.h"},
 }
@@ -86,21 +87,21 @@ SANS_IO = {
 }
 # For each third party, by the prefix of its headers: the folders that may include them.
 THIRD = {
-    "openssl/": {"lib/quic", "control", "tests", "bench", "sdk/client", "tools"},
+    "openssl/": {"lib/quic", "control", "tests", "bench", "sdk/client", "tools", "gateway"},
     "ngtcp2/": {"lib/quic", "tests", "bench"},
     "intel-ipsec-mb.h": {"lib/quic", "tests", "bench"},
     "s2n-bignum.h": {"lib/quic", "tests"},
     "rte_": {"dataplane", "bench", "tools", "tests/unit/dataplane", "tests/card"},
     "uv.h": {"control"},
     "microhttpd.h": {"control"},
-    "nghttp2/": {"tools/gateway"},
-    "llhttp.h": {"tools/gateway"},
-    "zlib.h": {"tools/gateway"},
+    "nghttp2/": {"gateway"},
+    "llhttp.h": {"gateway"},
+    "zlib.h": {"gateway"},
     "curl/": {"control/export"},
     "libfyaml.h": {"control"},
     "bpf/": {"control", "tests", "bench"},
     "xdp/": {"control", "dataplane"},
-    "yyjson.h": {"control", "tools", "tests", "bench", "lib/codec"},
+    "yyjson.h": {"control", "gateway", "tools", "tests", "bench", "lib/codec"},
     "msgpack": {"lib/codec"},
     "cmocka.h": {"tests"},
 }
@@ -197,7 +198,7 @@ def control_includes(tree: Tree, path: str) -> Iterator[tuple[int, str]]:
 def check_programs(tree: Tree) -> Iterator[tuple[str, int, str]]:
     """each program includes only its own part of control"""
     for path in c_files(tree):
-        if layer_of(path) not in ("control", "tools"):
+        if layer_of(path) not in ("control", "gateway", "tools"):
             continue
         folder = "/".join(os.path.dirname(path).split("/")[:2])
         for line, target in control_includes(tree, path):

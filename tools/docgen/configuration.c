@@ -4,7 +4,7 @@
 
 #include "config/table.h"
 #include "control/config/config_deprecated.h"
-#include "control/config/config_number.h"
+#include "config/number.h"
 #include "control/config/config_value.h"
 #include "tools/docgen/gen.h"
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "machine.h"
-#include "tools/gateway/upstream.h"
+#include "gateway/upstream.h"
 
 #define GATEWAY_STREAM_BYTES (64u << 10)
 #define GATEWAY_CALLS        16384u

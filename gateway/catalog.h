@@ -1,0 +1,86 @@
+/* gateway/catalog.h: what a loop knows of the server's methods, from rpcnet.describe. gRPC
+ * does not say whether a call is unary, and JSON has to be converted for a typed method.
+ *
+ * A call that finds the list older than 2 s has it fetched again. It waits for that only if the
+ * list is older than 10 s, or lacks its method. Only a call that cannot be made without a new list
+ * waits for more than half a second. A list is asked for at most once a second, and
+ * never without a call. A method is remembered while its workers are away. */
+#pragma once
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <rpcnet/client.h>
+
+#include "tools/call/typed.h"
+#include "util/list.h"
+#include "util/wheel.h"
+
+struct rn_gw_loop;
+struct rn_gw_method;
+
+/* The description of a typed method. Each holder has one count of it. */
+struct rn_gw_types {
+  struct rn_typed typed;
+  uint32_t holders;
+};
+
+/* A question that is put to the server again and again. */
+struct rn_gw_question {
+  struct rn_gw_upstream *upstream; /* NULL: no answer is awaited */
+  uint64_t asked_ns;
+  uint64_t answered_ns, answer_asked_ns; /* of the last answer, also a bad one; 0: none */
+  char *trouble;                         /* why that one told nothing; else NULL */
+};
+
+struct rn_gw_catalog {
+  struct rn_gw_question list;
+  struct rn_timer timer, doubt_timer;
+  bool is_unreached;             /* a call has found no connection, and no list has come since */
+  struct rn_gw_method **methods; /* by name */
+  size_t count;
+  struct rn_list waiting; /* exchanges, by their run_node */
+};
+
+struct rn_gw_wish {
+  const char *method;
+  uint64_t since_ns; /* when its call has come */
+  bool types;        /* it needs the description, if there is one */
+  bool is_json;      /* it is converted if the method has become a typed one */
+  bool is_retry;     /* it waits for a new list in any case */
+  bool may_lack;     /* it does not wait just because the list lacks the method */
+};
+
+struct rn_gw_found {
+  bool unary, streaming;     /* neither: the method is not known */
+  bool listed;               /* by the latest list */
+  bool doubted;              /* see rn_gw_catalog_doubt */
+  bool is_away;              /* it is typed, and its service has to come back to describe it */
+  struct rn_gw_types *types; /* NULL: plain bytes. Not counted for the caller */
+  const char *trouble;       /* not NULL: the server cannot be asked. Valid until the next turn */
+};
+
+/* Whether this answer of rpcnet.describe about one method means that its service may come back. */
+static inline bool rn_gw_says_away(const struct rpcnet_answer *a) {
+  return a->status == RPCNET_ANSWER_ERROR && a->code == RPCNET_CODE_UNAVAILABLE;
+}
+
+void rn_gw_catalog_init(struct rn_gw_catalog *c);
+void rn_gw_catalog_refresh(struct rn_gw_loop *l);
+
+/* False: put the exchange into `waiting`, and ask again when it runs. */
+bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
+                        struct rn_gw_found *out);
+
+/* A call of a method that is not listed has been served. Its later calls do not wait. */
+void rn_gw_catalog_learn(struct rn_gw_loop *l, const char *method);
+/* The server has refused the method as unknown. Its next call waits for a new list. */
+void rn_gw_catalog_doubt(struct rn_gw_loop *l, const char *method);
+
+/* A call has waited long for a connection, in vain. */
+void rn_gw_catalog_unreached(struct rn_gw_loop *l, const char *why, size_t len);
+
+/* Whether the latest list has a method that begins with the service's name and a dot. */
+bool rn_gw_catalog_has_service(const struct rn_gw_loop *l, const char *name, size_t len);
+
+void rn_gw_types_release(struct rn_gw_types *t); /* NULL is fine */

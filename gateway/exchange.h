@@ -1,0 +1,125 @@
+/* gateway/exchange.h: one request of HTTP with its answer, and the call that it makes.
+ *
+ *   HEAD --> JUDGE --> LOOK_UP --> GATHER --> CALLED --+--> OVER
+ *                       |  ^   \-> OPEN ----> STREAM --/
+ *                       ASKED
+ *
+ * Each state may go to OVER. Events of the protocol only wake the exchange; rn_gw_exchange_run
+ * does the work. exchange.c has the states, input.c reads messages, and answer.c writes them. */
+#pragma once
+#include "http/message.h"
+#include "http/response.h"
+#include "gateway/conn.h"
+#include "wire/reason.h"
+
+enum rn_gw_state {
+  RN_GW_HEAD,    /* its headers are coming */
+  RN_GW_JUDGE,   /* they are there */
+  RN_GW_LOOK_UP, /* it waits for the catalog */
+  RN_GW_ASKED,   /* the server says whether a method that it does not list is only away */
+  RN_GW_GATHER,  /* the one message of a unary call is coming */
+  RN_GW_CALLED,
+  RN_GW_OPEN, /* a stream that may have to wait for memory: uploads.h */
+  RN_GW_STREAM,
+  RN_GW_OVER, /* all of its answer is in `out` and `trailers` */
+};
+
+struct rn_gw_exchange {
+  struct rn_gw_loop *loop;
+  struct rn_gw_conn *conn; /* NULL: it only waits for the answer of its cancelled call */
+  struct rn_list conn_node, run_node, held_node;
+  struct rn_timer timer;
+  enum rn_gw_state state;
+  int32_t id; /* of its stream in HTTP/2 */
+
+  struct rn_http_request *request; /* until the call begins */
+  const struct rn_http_refusal *refusal;
+  const struct rn_http_form *form;
+  const char *origin;
+  char *method; /* from then on */
+  struct rn_gw_types *types;
+  bool zipped, is_known, is_doubted, is_patient, is_health, is_counted;
+  bool has_asked;   /* and the method is not away */
+  uint64_t away_ns; /* it needs a list that is newer than this; 0: its service was never away */
+  uint64_t since_ns, deadline_ns; /* UINT64_MAX: none */
+
+  struct rn_gw_buffer in;
+  struct rn_gw_buffer decoded; /* the first message of `in`, inflated or converted */
+  bool is_decoded, input_ended, input_lost;
+  bool is_blocked;    /* the stream has had no room for that message */
+  uint64_t resume_ns; /* until then it waits to be inflated; 0: it does not */
+  bool is_deaf;       /* the server takes no more items */
+  size_t owed;        /* bytes for which the client has got no credit */
+  size_t need; /* the length of the message that is coming, with its envelope; 0: not known */
+  uint64_t awaited_ns, awaited_from;   /* when that began, and conn->received then; 0: none is */
+  size_t wanted_bytes, admitted_bytes; /* uploads.h */
+
+  struct rn_gw_upstream *upstream;
+  uint64_t call;
+  struct rpcnet_stream *stream;
+  size_t lent; /* memory in librpcnet */
+
+  struct rn_gw_buffer out, trailers;
+  size_t early_count; /* as in struct rn_http_answer */
+  bool responded, ended;
+  bool is_abandoned; /* `out` is given up, and the protocol has to reset the answer */
+  uint64_t read_ns;  /* when the client last took a part of `out` */
+};
+
+/* ---- for protocols ---- */
+
+/* The headers go to x->request then. NULL: there is no memory. */
+struct rn_gw_exchange *rn_gw_exchange_new(struct rn_gw_conn *c);
+/* The headers are complete, or the protocol refuses the request, also in its body. */
+void rn_gw_exchange_begin(struct rn_gw_exchange *x, const struct rn_http_refusal *refusal);
+void rn_gw_exchange_input(struct rn_gw_exchange *x, const uint8_t *data, size_t len);
+void rn_gw_exchange_input_end(struct rn_gw_exchange *x);
+/* The first len bytes of x->out are on their way. */
+void rn_gw_exchange_sent(struct rn_gw_exchange *x, size_t len);
+/* Frees x, and cancels its call. */
+void rn_gw_exchange_drop(struct rn_gw_exchange *x);
+
+/* ---- for the loop ---- */
+
+void rn_gw_exchange_run(struct rn_gw_exchange *x);
+/* The time for a drain is over. */
+void rn_gw_exchange_cut_off(struct rn_gw_exchange *x);
+
+/* ---- among the files of an exchange ---- */
+
+static inline void rn_gw_exchange_wake(struct rn_gw_exchange *x) {
+  if (rn_list_empty(&x->run_node))
+    rn_list_push_back(&x->loop->runnable, &x->run_node);
+}
+
+/* exchange.c: gives up the call and the input, and enters OVER. */
+void rn_gw_exchange_stop(struct rn_gw_exchange *x);
+/* Makes a unary call, and enters CALLED. rn_gw_health_answer gets the answer if x->is_health. */
+void rn_gw_exchange_call(struct rn_gw_exchange *x, const char *method, struct rn_http_bytes params,
+                         const struct rpcnet_call_options *options);
+
+/* input.c: finds the first message of the input. NONE: x has failed, or waits for resume_ns. */
+enum rn_gw_input { RN_GW_INPUT_MESSAGE, RN_GW_INPUT_PART, RN_GW_INPUT_END, RN_GW_INPUT_NONE };
+enum rn_gw_input rn_gw_input_peek(struct rn_gw_exchange *x, struct rn_http_bytes *out);
+/* Removes the message that was found. */
+void rn_gw_input_next(struct rn_gw_exchange *x);
+
+/* answer.c. The functions that fail an exchange never free it. */
+void rn_gw_answer_unary(struct rn_gw_exchange *x, const struct rpcnet_answer *a);
+void rn_gw_answer_item(struct rn_gw_exchange *x, const struct rpcnet_answer *a);
+void rn_gw_answer_end(struct rn_gw_exchange *x, const struct rpcnet_answer *a);
+void rn_gw_refuse(struct rn_gw_exchange *x, const struct rn_http_refusal *why);
+void rn_gw_fail(struct rn_gw_exchange *x, enum rn_reason why);
+/* Appends to the reason's text. status: of HTTP, for a request that is no call; else 0. */
+void rn_gw_failf(struct rn_gw_exchange *x, enum rn_reason why, uint16_t status, const char *format,
+                 ...) __attribute__((format(printf, 4, 5)));
+void rn_gw_fail_for_memory(struct rn_gw_exchange *x);
+void rn_gw_fail_for_size(struct rn_gw_exchange *x, enum rn_gw_metric limit, const char *what);
+/* An answer that is not that of a call. headers: a list as in http/response.h. */
+void rn_gw_answer_page(struct rn_gw_exchange *x, uint16_t status, struct rn_http_bytes headers,
+                       struct rn_http_bytes body);
+
+/* health.c: the pages of --http, and grpc.health.v1.Health/Check. */
+void rn_gw_health_page(struct rn_gw_exchange *x);
+void rn_gw_health_check(struct rn_gw_exchange *x, struct rn_http_bytes request);
+void rn_gw_health_answer(struct rn_gw_exchange *x, const struct rpcnet_answer *ready);

@@ -1,0 +1,256 @@
+/* gateway/main.c: rpcnet-gateway, which takes calls of gRPC and Connect and makes them with
+ * librpcnet. The main thread has the signals and the listening sockets, and deals the connections
+ * to the loops (loop.h). */
+#include <errno.h>
+#include <inttypes.h>
+#include <malloc.h>
+#include <openssl/ssl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <sys/resource.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "sys/clock.h"
+#include "sys/log.h"
+#include "sys/process.h"
+#include "sys/udp.h"
+#include "gateway/listen.h"
+#include "gateway/sandbox.h"
+#include "gateway/tls.h"
+#include "gateway/upstream.h"
+
+#define ACCEPTS       64u /* in a row at one socket */
+#define LAST_ACCEPTS  65536u
+#define SPARE_FDS     128u /* for each thread: its clients' sockets, and connections on their way */
+#define NO_FD_WAIT_MS 10
+#define MAPPED_FROM   (1 << 20) /* larger buffers go back to the kernel when they are freed */
+
+struct gateway {
+  struct rn_gw_options options;
+  struct rn_gw_listeners listeners;
+  SSL_CTX *tls;
+  int signals, ended;
+  struct rn_gw_loop *loops[RN_GW_THREADS_MOST];
+  struct rn_gw_metrics metrics[RN_GW_THREADS_MOST + 1];
+};
+
+static void count(struct gateway *g, enum rn_gw_metric which) {
+  rn_gw_metric_add(&g->metrics[g->options.threads], which, 1);
+}
+
+/* ---- connections ---- */
+
+static struct rn_gw_loop *least_used(const struct gateway *g) {
+  struct rn_gw_loop *found = g->loops[0];
+  for (size_t i = 1; i < g->options.threads; i++) {
+    if (g->loops[i]->offered < found->offered)
+      found = g->loops[i];
+  }
+  return found;
+}
+
+/* False: no more connections can be taken now. */
+static bool accept_one(struct gateway *g, const struct rn_gw_listener *from) {
+  struct sockaddr_storage peer;
+  struct rn_gw_order order = { .kind = from->monitors ? RN_GW_ORDER_MONITOR : RN_GW_ORDER_SERVE };
+  order.fd = accept4(from->fd, (struct sockaddr *)&peer, &(socklen_t){ sizeof(peer) },
+                     SOCK_NONBLOCK | SOCK_CLOEXEC);
+  if (order.fd < 0) {
+    const bool is_aborted = errno == ECONNABORTED;
+    if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)
+      (void)poll(NULL, 0, NO_FD_WAIT_MS);
+    return is_aborted;
+  }
+  rn_socket_from_native(&peer, true, &order.peer);
+  const bool has_tls = g->tls != NULL && !from->monitors;
+  order.ssl = has_tls ? SSL_new(g->tls) : NULL;
+  if (has_tls && order.ssl == NULL) {
+    count(g, RN_GW_LIMIT_MEMORY);
+    close(order.fd);
+    return false;
+  }
+  rn_gw_loop_order(least_used(g), &order);
+  return true;
+}
+
+static void accept_some(struct gateway *g, const struct rn_gw_listener *from, uint32_t most) {
+  while (most > 0 && accept_one(g, from))
+    most--;
+}
+
+/* ---- signals ---- */
+
+/* Takes all new files, or none. */
+static void reload(struct gateway *g) {
+  const struct rn_gw_options *o = &g->options;
+  struct rpcnet_client *clients[RN_GW_THREADS_MOST] = { 0 };
+  SSL_CTX *tls = o->tls_cert != NULL ? rn_gw_tls_new(o) : NULL;
+  bool good = o->tls_cert == NULL || tls != NULL;
+  for (size_t i = 0; good && i < o->threads; i++) {
+    clients[i] = rn_gw_client_open(o);
+    good = clients[i] != NULL;
+  }
+  for (size_t i = 0; i < o->threads; i++) {
+    if (good)
+      rn_gw_loop_order(g->loops[i],
+                       &(struct rn_gw_order){ .kind = RN_GW_ORDER_RELOAD, .client = clients[i] });
+    else
+      rpcnet_client_close(clients[i]);
+  }
+  SSL_CTX_free(good ? g->tls : tls);
+  g->tls = good ? tls : g->tls;
+  count(g, good ? RN_GW_RELOADS : RN_GW_RELOADS_FAILED);
+  if (good)
+    rn_info("the certificates and keys are read again");
+  else
+    rn_warn("the certificates and keys in use stay");
+}
+
+static uint32_t next_signal(const struct gateway *g) {
+  struct signalfd_siginfo info;
+  return read(g->signals, &info, sizeof(info)) == sizeof(info) ? info.ssi_signo : 0;
+}
+
+static void serve(struct gateway *g) {
+  const size_t sockets = g->listeners.count;
+  struct pollfd fds[sizeof(g->listeners.of) / sizeof(g->listeners.of[0]) + 1];
+  for (size_t i = 0; i <= sockets; i++)
+    fds[i] = (struct pollfd){ i < sockets ? g->listeners.of[i].fd : g->signals, POLLIN, 0 };
+  for (uint32_t signo = 0; signo != SIGTERM && signo != SIGINT;) {
+    if (poll(fds, sockets + 1, -1) <= 0)
+      continue;
+    for (size_t i = 0; i < sockets; i++) {
+      if (fds[i].revents != 0)
+        accept_some(g, &g->listeners.of[i], ACCEPTS);
+    }
+    signo = fds[sockets].revents != 0 ? next_signal(g) : 0;
+    if (signo == SIGHUP)
+      reload(g);
+  }
+}
+
+/* False: a further signal has ended the wait. */
+static bool drain(struct gateway *g) {
+  struct pollfd fds[] = { { g->ended, POLLIN, 0 }, { g->signals, POLLIN, 0 } };
+  for (size_t i = 0; i < g->listeners.count; i++) {
+    const struct rn_gw_listener *l = &g->listeners.of[i];
+    accept_some(g, l, l->is_inherited ? 0 : LAST_ACCEPTS); /* the close would reset these */
+    close(l->fd);
+  }
+  rn_info("draining");
+  for (size_t i = 0; i < g->options.threads; i++)
+    rn_gw_loop_order(g->loops[i], &(struct rn_gw_order){ .kind = RN_GW_ORDER_DRAIN });
+  for (uint64_t ended = 0, more; ended < g->options.threads;) {
+    if (poll(fds, 2, -1) <= 0)
+      continue;
+    if (fds[1].revents != 0 && next_signal(g) != SIGHUP && g->options.dev_fds == 0)
+      return false;
+    if (fds[0].revents != 0 && eventfd_read(g->ended, &more) == 0)
+      ended += more;
+  }
+  return true;
+}
+
+/* ---- the start ---- */
+
+static bool fit_descriptors(struct rn_gw_options *o) {
+  const uint64_t spare = SPARE_FDS * o->threads + RN_GW_LIST_MOST;
+  struct rlimit files;
+  if (getrlimit(RLIMIT_NOFILE, &files) != 0)
+    return true;
+  files.rlim_cur = files.rlim_max;
+  if (setrlimit(RLIMIT_NOFILE, &files) != 0 && getrlimit(RLIMIT_NOFILE, &files) != 0)
+    return true;
+  if (files.rlim_cur >= o->connections + spare)
+    return true;
+  const bool has_some = files.rlim_cur >= spare + o->threads;
+  o->connections = has_some ? files.rlim_cur - spare : 0;
+  rn_log(!has_some         ? RN_LOG_ERROR
+         : o->dev_fds == 0 ? RN_LOG_WARN
+                           : RN_LOG_INFO,
+         "the process may have %" PRIu64 " descriptors (ulimit -n), and so %" PRIu64 " connections",
+         (uint64_t)files.rlim_cur, o->connections);
+  return has_some;
+}
+
+static bool take_signals(struct gateway *g) {
+  sigset_t set;
+  sigemptyset(&set);
+  sigaddset(&set, SIGHUP);
+  sigaddset(&set, SIGINT);
+  sigaddset(&set, SIGTERM);
+  sigprocmask(SIG_BLOCK, &set, NULL);
+  (void)signal(SIGPIPE, SIG_IGN);
+  g->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+  g->ended = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  if (g->signals < 0 || g->ended < 0)
+    rn_error("there is no descriptor left: %s", strerror(errno));
+  return g->signals >= 0 && g->ended >= 0;
+}
+
+/* At an inherited socket, new connections wait for the successor, which starts after the drain. */
+static uint64_t default_drain_ns(const struct rn_gw_listeners *all) {
+  for (size_t i = 0; i < all->count; i++) {
+    if (all->of[i].is_inherited)
+      return 30 * RN_NS_PER_S;
+  }
+  return 3600 * RN_NS_PER_S;
+}
+
+static bool start_loops(struct gateway *g) {
+  for (size_t i = 0; i < g->options.threads; i++) {
+    struct rpcnet_client *client = rn_gw_client_open(&g->options);
+    if (client == NULL)
+      return false;
+    g->loops[i] = rn_gw_loop_new(&g->options, g->metrics, i, client, g->ended);
+    if (g->loops[i] != NULL)
+      errno = pthread_create(&g->loops[i]->thread, NULL, rn_gw_loop_run, g->loops[i]);
+    if (g->loops[i] == NULL || errno != 0) {
+      rn_error("cannot start a thread: %s", strerror(errno));
+      return false;
+    }
+  }
+  return true;
+}
+
+/* The files are read as the user that a reload will have. */
+static bool start(struct gateway *g) {
+  const struct rn_gw_options *o = &g->options;
+  char text[RN_ADDR_TEXT_BYTES];
+  if (!rn_gw_listen(o, &g->listeners) || !fit_descriptors(&g->options) || !take_signals(g) ||
+      !rn_gw_drop_privileges(o->user))
+    return false;
+  if (o->drain_ns == UINT64_MAX)
+    g->options.drain_ns = default_drain_ns(&g->listeners);
+  g->tls = o->tls_cert != NULL ? rn_gw_tls_new(o) : NULL;
+  if ((o->tls_cert != NULL && g->tls == NULL) || !start_loops(g))
+    return false;
+  rn_gw_filter_calls();
+  for (size_t i = 0; i < g->listeners.count; i++) {
+    const struct rn_gw_listener *l = &g->listeners.of[i];
+    if (!l->monitors)
+      rn_info("serves at %s, %s TLS, for %s", rn_addr_text(&l->addr, text),
+              g->tls != NULL ? "with" : "without", o->server);
+  }
+  rn_sys_notify("READY=1");
+  return true;
+}
+
+int main(int argc, char **argv) {
+  static struct gateway g;
+  rn_gw_options_read(argc, argv, &g.options);
+  rn_log_init("rpcnet-gateway", g.options.log_level);
+  rn_sys_name_process("rpcnet-gateway");
+  mallopt(M_MMAP_THRESHOLD, MAPPED_FROM);
+  mallopt(M_TRIM_THRESHOLD, 8 * MAPPED_FROM);
+  bool good = start(&g);
+  if (good) {
+    serve(&g);
+    good = drain(&g);
+  }
+  _exit(good ? EXIT_SUCCESS : EXIT_FAILURE); /* threads may still run */
+}

@@ -1,0 +1,13 @@
+gateway_needs = [dependency('libnghttp2', version: '>=1.61', required: get_option('gateway')), dependency('libllhttp', required: get_option('gateway')),
+  dependency('zlib', required: get_option('gateway'))]
+with_gateway = gateway_needs[0].found() and gateway_needs[1].found() and gateway_needs[2].found()
+summary('rpcnet-gateway', with_gateway, bool_yn: true)
+rpcnet_gateway = []
+if with_gateway
+  rpcnet_gateway = executable('rpcnet-gateway',
+    'answer.c', 'buffer.c', 'catalog.c', 'conn.c', 'exchange.c', 'h1.c', 'h2.c', 'health.c', 'input.c', 'listen.c', 'loop.c', 'main.c', 'metrics.c', 'options.c', 'sandbox.c', 'tcp.c', 'tls.c', 'uploads.c', 'upstream.c',
+    '../tools/call/typed.c', '../lib/quic/tls/peer.c',
+    c_args: version_arg, include_directories: inc, install: true,
+    dependencies: [gateway_needs, codec_dep, config_values_dep, http_dep, library_dep, sys_dep, dep_ssl, dep_crypto, dep_yyjson, dependency('threads'),
+      quic_dep.partial_dependency(compile_args: true, includes: true)])
+endif

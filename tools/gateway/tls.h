@@ -1,8 +1,0 @@
-/* tools/gateway/tls.h: the gateway's own certificate, and what it asks of its clients'. */
-#pragma once
-#include <openssl/types.h>
-
-#include "tools/gateway/options.h"
-
-/* Reads the files that the options name. NULL: the reason is logged. */
-SSL_CTX *rn_gw_tls_new(const struct rn_gw_options *o);
