@@ -27,11 +27,11 @@ REFUSAL(large_metadata, TOO_LARGE, 431, RESOURCE_EXHAUSTED,
 REFUSAL(large_hash_key, TOO_LARGE, 431, RESOURCE_EXHAUSTED,
         "rpcnet-hash-key has more than 1,024 bytes");
 REFUSAL(repeated, MALFORMED, 400, INVALID_ARGUMENT,
-        "Content-Type, Host, Origin or a timeout is given twice");
+        "Content-Type, Host or a timeout is given twice");
 REFUSAL(bad_timeout, MALFORMED, 400, INVALID_ARGUMENT,
         "grpc-timeout needs a number and a unit, and connect-timeout-ms a number");
 REFUSAL(bad_binary, MALFORMED, 400, INVALID_ARGUMENT, "the value of a -bin header is not base64");
-REFUSAL(bad_encoding, MALFORMED, 501, UNIMPLEMENTED,
+REFUSAL(bad_encoding, MALFORMED, 0, UNIMPLEMENTED,
         "this compression is not supported: use gzip, deflate or none");
 REFUSAL(foreign_host, FOREIGN_HOST, 421, PERMISSION_DENIED,
         "the gateway does not know the name in Host: use an address or localhost, or give the name "
@@ -235,9 +235,40 @@ static void take_host(struct rn_http_request *r, struct str value) {
     copy_name(r->host, sizeof(r->host), value);
 }
 
+/* Two origins fit no name. */
 static void take_origin(struct rn_http_request *r, struct str value) {
-  if (is_first(r, ONCE_ORIGIN))
-    copy_name(r->origin, sizeof(r->origin), value);
+  copy_name(r->origin, sizeof(r->origin), has(r, ONCE_ORIGIN) ? (struct str)STR("[") : value);
+  r->seen |= 1u << ONCE_ORIGIN;
+  add_entry(r, "origin", value.data, value.len);
+}
+
+static void take_fetch_mode(struct rn_http_request *r, struct str value) {
+  r->is_from_browser = true;
+  add_entry(r, "sec-fetch-mode", value.data, value.len);
+}
+
+/* Whether the parameters of a media range have the weight 0: RFC 9110 section 12.4.2. */
+static bool is_declined(struct str rest) {
+  while (rest.data != NULL) {
+    struct str one = next_part(&rest, ';');
+    while (one.len > 3 && (one.data[one.len - 1] == '0' || one.data[one.len - 1] == '.'))
+      one.len--;
+    if (spells(one, "q=0"))
+      return true;
+  }
+  return false;
+}
+
+static void take_accept(struct rn_http_request *r, struct str value) {
+  add_entry(r, "accept", value.data, value.len);
+  while (value.data != NULL) {
+    struct str range = next_part(&value, ',');
+    r->wants_events |= spells(next_part(&range, ';'), "text/event-stream") && !is_declined(range);
+  }
+}
+
+static void take_expect(struct rn_http_request *r, struct str value) {
+  r->expects_continue |= spells(value, "100-continue");
 }
 
 static void take_type(struct rn_http_request *r, struct str value) {
@@ -341,18 +372,45 @@ static const struct {
   { STR("rpcnet-hash-key"), take_hash_key },
   { STR("access-control-request-headers"), take_asked },
   { STR("connection"), take_connection },
+  { STR("accept"), take_accept },
+  { STR("expect"), take_expect },
+  { STR("sec-fetch-mode"), take_fetch_mode },
 };
 
 bool rn_http_is_reserved(const char *name, size_t len) {
   static const struct str whole[] = {
-    STR("te"),           STR("accept-encoding"), STR("connection"),       STR("content-length"),
-    STR("content-type"), STR("expect"),          STR("content-encoding"), STR("host"),
-    STR("keep-alive"),   STR("http2-settings"),  STR("trailer"),          STR("transfer-encoding"),
+    STR("te"),
+    STR("accept-encoding"),
+    STR("connection"),
+    STR("content-length"),
+    STR("content-type"),
+    STR("expect"),
+    STR("content-encoding"),
+    STR("host"),
+    STR("keep-alive"),
+    STR("http2-settings"),
+    STR("trailer"),
+    STR("transfer-encoding"),
     STR("upgrade"),
+    STR("proxy-authenticate"),
+    STR("proxy-authentication-info"),
+    STR("proxy-authorization"),
+    STR("proxy-connection"),
+    STR("connect-accept-encoding"),
+    STR("connect-content-encoding"),
+    STR("connect-protocol-version"),
+    STR("connect-timeout-ms"),
   };
-  static const struct str starts[] = { STR(":"), STR("grpc-"), STR("connect-"), STR("proxy-"),
-                                       STR("access-control-") };
+  static const struct str starts[] = { STR(":"), STR("grpc-"), STR("access-control-") };
+  /* gRPC's libraries leave these to the application. */
+  static const struct str passed[] = { STR("grpc-previous-rpc-attempts"),
+                                       STR("grpc-retry-pushback-ms"), STR("grpc-tags-bin"),
+                                       STR("grpc-trace-bin") };
   const struct str s = { name, len };
+  for (size_t i = 0; i < sizeof(passed) / sizeof(passed[0]); i++) {
+    if (equals(s, passed[i]))
+      return false;
+  }
   for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++) {
     if (len >= starts[i].len && name[0] == starts[i].data[0] &&
         memcmp(name, starts[i].data, starts[i].len) == 0)
@@ -435,8 +493,11 @@ const struct rn_http_refusal *rn_http_request_judge(struct rn_http_request *r,
     r->form = NULL; /* the refusal cannot be one of gRPC either */
   if (!host_is_ours)
     return &foreign_host;
-  r->allowed_origin = has(r, ONCE_ORIGIN) ? origin_entry(r, policy) : NULL;
-  if (has(r, ONCE_ORIGIN) && r->allowed_origin == NULL)
+  /* In gRPC, `origin` is a key like any other. Browsers speak HTTP/2 only with TLS, where they add
+   * Sec-Fetch-Mode. A foreign page also needs a preflight for this content type. */
+  const bool has_origin = has(r, ONCE_ORIGIN) && (!is_grpc || !is_http2 || r->is_from_browser);
+  r->allowed_origin = has_origin ? origin_entry(r, policy) : NULL;
+  if (has_origin && r->allowed_origin == NULL)
     return &foreign_origin;
   if (r->wrong != NULL)
     return r->wrong;

@@ -43,7 +43,7 @@ enum rn_http_fault {
 
 struct rn_http_refusal {
   enum rn_http_fault fault;
-  uint16_t status;
+  uint16_t status; /* 0: it is answered like a call that has failed */
   enum rpcnet_code code;
   const char *text;
 };
@@ -62,6 +62,9 @@ struct rn_http_request {
   uint32_t seen; /* headers that may come only once, a bit each */
   size_t header_bytes;
   uint64_t timeout_ms, length;
+  bool wants_events; /* Accept names text/event-stream */
+  bool expects_continue;
+  bool is_from_browser;
   uint8_t zipped;            /* a bit for each protocol whose header announces gzip */
   struct rpcnet_trace trace; /* all zeros: none */
   size_t hash_key_bytes, fields_bytes;

@@ -49,7 +49,9 @@ static void check_request(struct rn_http_request *r, bool saw_foreign_origin) {
   CHECK(rn_routes_add(&policy.allow, "kv.*") == 0);
   if (rn_http_request_judge(r, &policy, rn_http_host_is_fixed(r->host), true) != NULL)
     return;
-  CHECK(!saw_foreign_origin && r->header_bytes <= RN_HTTP_HEADERS_BYTES);
+  CHECK(!saw_foreign_origin || (r->verb == RN_HTTP_POST && r->form != NULL &&
+                                r->form->protocol == RN_HTTP_GRPC && !r->is_from_browser));
+  CHECK(r->header_bytes <= RN_HTTP_HEADERS_BYTES);
   if (r->verb == RN_HTTP_OPTIONS) {
     struct rn_http_text t = fresh();
     rn_http_preflight(r, &t);

@@ -109,3 +109,16 @@ TEST(a_text_that_was_cut_is_taken_from_its_status) {
   rn_http_trailers(&a, fresh(), &dropped);
   assert_null(memmem(room, text.len, wanted, sizeof(wanted)));
 }
+
+TEST(accept_may_ask_for_events) {
+  static const char *const yes[] = { "text/event-stream", "a/b;q=0, Text/Event-Stream ; q=0.10" };
+  static const char *const no[] = { "", "*/*", "text/event-streams", "text/event-stream;q=0.0" };
+  for (size_t i = 0; i < sizeof(yes) / sizeof(yes[0]); i++) {
+    head_with("accept", yes[i]);
+    assert_true(request.wants_events);
+  }
+  for (size_t i = 0; i < sizeof(no) / sizeof(no[0]); i++) {
+    head_with("accept", no[i]);
+    assert_false(request.wants_events);
+  }
+}
