@@ -8,7 +8,6 @@
 #include "util/err.h"
 
 #define HEADER_OVERHEAD 32u
-#define WATCH_METHOD    "grpc.health.v1.Health.Watch"
 #define KEY_BYTES       256u
 #define DIGITS_MOST     10u /* of a timeout */
 
@@ -47,9 +46,6 @@ REFUSAL(bad_path, MALFORMED, 404, UNIMPLEMENTED,
         "the path has to be /METHOD or /SERVICE/METHOD, without escapes or a query");
 REFUSAL(not_allowed, NOT_ALLOWED, 403, PERMISSION_DENIED,
         "the gateway does not serve this method: see --allow");
-/* With any other code, a client that watches health takes the server for sick. */
-REFUSAL(no_watch, NOT_ALLOWED, 501, UNIMPLEMENTED,
-        "the gateway serves Health/Check, but not Watch");
 
 static const struct rn_http_form forms[] = {
   { "application/grpc", RN_HTTP_GRPC, RN_HTTP_PROTO },
@@ -510,8 +506,8 @@ const struct rn_http_refusal *rn_http_request_judge(struct rn_http_request *r,
   if (r->method[0] == '\0')
     return &bad_path;
   if (rn_routes_match(&policy->allow, r->method, strlen(r->method)) == RN_ROUTE_NONE &&
-      strcmp(r->method, RN_HTTP_HEALTH_METHOD) != 0)
-    return strcmp(r->method, WATCH_METHOD) == 0 ? &no_watch : &not_allowed;
+      strcmp(r->method, RN_HTTP_HEALTH_METHOD) != 0 && strcmp(r->method, RN_HTTP_WATCH_METHOD) != 0)
+    return &not_allowed;
   if (r->connection[0] != '\0')
     drop_hop_headers(r);
   return NULL;

@@ -16,6 +16,7 @@
 #define RN_HTTP_NO_TIMEOUT    UINT64_MAX
 #define RN_HTTP_NO_LENGTH     UINT64_MAX
 #define RN_HTTP_HEALTH_METHOD "grpc.health.v1.Health.Check"
+#define RN_HTTP_WATCH_METHOD  "grpc.health.v1.Health.Watch"
 
 enum rn_http_protocol {
   RN_HTTP_UNARY,  /* Connect: the body is the message */

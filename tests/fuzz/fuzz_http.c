@@ -59,7 +59,8 @@ static void check_request(struct rn_http_request *r, bool saw_foreign_origin) {
     return;
   }
   CHECK(r->verb == RN_HTTP_POST && r->form != NULL && strpbrk(r->method, "/%? ") == NULL);
-  CHECK(strncmp(r->method, "kv.", 3) == 0 || strcmp(r->method, RN_HTTP_HEALTH_METHOD) == 0);
+  CHECK(strncmp(r->method, "kv.", 3) == 0 || strcmp(r->method, RN_HTTP_HEALTH_METHOD) == 0 ||
+        strcmp(r->method, RN_HTTP_WATCH_METHOD) == 0);
   struct rn_fields rest = { r->fields, r->fields_bytes };
   CHECK(rn_metadata_is_valid(rest));
   for (struct rn_metadata m; rn_metadata_next(&rest, &m);)
