@@ -8,8 +8,11 @@ against the calls that were made, traces of forwarded and streaming calls, confi
 
 example: tests/system/watching.py
 """
+import contextlib
 import json
 import re
+import signal
+import socket
 import subprocess
 import sys
 import time
@@ -204,6 +207,21 @@ class Scene:
         t.shows(r"paused \d\d:\d\d:\d\d$", "Space")
         t.shows("ended with 0, terminal intact", "q")
 
+    def suspended(self):
+        def state():
+            return Path(f"/proc/{asking.pid}/stat").read_text(encoding="utf-8").split()[2]
+
+        path = f"{self.director.directory}/slow.sock"
+        with socket.create_server(path, family=socket.AF_UNIX) as server:
+            asking = subprocess.Popen([f"{BUILD}/tools/rpcnetctl", "--socket", path, "--json", "methods"], stderr=subprocess.PIPE, text=True)
+            with server.accept()[0] as peer, peer.makefile() as lines, contextlib.suppress(BrokenPipeError):
+                lines.readline()
+                for wanted, number in ("S", signal.SIGSTOP), ("T", signal.SIGCONT):
+                    until(lambda wanted=wanted: state() == wanted, PATIENCE_S, f"rpcnetctl has the state {wanted}")
+                    asking.send_signal(number)
+                peer.sendall(b'{"ok": false, "error": "a late response"}\n')
+        check("a late response" in (said := asking.communicate()[1]), said)
+
     def ejection(self):
         """The service of one worker hangs."""
         self.director.configure(director={"routes": [{**ROUTES[0], "timeout": "1s"}, *ROUTES[1:]]})
@@ -237,6 +255,7 @@ def main():
             ("forwarded and streaming calls are traced, and the choice of a worker is timed", scene.traces),
             ("config shows what runs and how the file differs; log changes its level for a while", scene.config_and_log),
             ("top shows the numbers of status at 80x24 and 200x60, follows its keys, and leaves the terminal intact", scene.top),
+            ("rpcnetctl gets its response after Ctrl-Z and fg", scene.suspended),
             ("a worker that fails is shown as ejected", scene.ejection))])
 
 

@@ -21,6 +21,7 @@
  *   rpcnetctl_print.c     answers as tables
  *   rpcnetctl_watch.c     rates, interval by interval */
 #pragma once
+#include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -96,6 +97,9 @@ int rn_ctl_copy(const char *socket_path, const char *request, uint32_t timeout_s
 /* Sends the request, and reads only the first line of the answer. If its "ok" is true, returns the
  * connection, which the caller must close. Else -1 with the reason printed. */
 int rn_ctl_open(const char *socket_path, const char *request);
+
+/* The handler of a signal sets this to end the exchange with the node. Other signals do not. */
+extern volatile sig_atomic_t rn_ctl_stopped;
 /* Reads one line of an answer. Returns as rn_ctl_ask does. */
 yyjson_doc *rn_ctl_answer(const char *socket_path, const char *line, size_t len);
 

@@ -16,6 +16,19 @@
 #define ENDED      "the node ended the connection without an answer"
 #define SILENT     "the node does not answer"
 
+volatile sig_atomic_t rn_ctl_stopped;
+
+/* The kernel never restarts a call on a socket that has a timeout: not after a resize of the
+ * terminal, nor after Ctrl-Z and fg. */
+static bool must_repeat(ssize_t result) { return result < 0 && errno == EINTR && !rn_ctl_stopped; }
+
+static ssize_t receive(int fd, void *to, size_t bytes) {
+  ssize_t got;
+  while (must_repeat(got = recv(fd, to, bytes, 0)))
+    ;
+  return got;
+}
+
 /* During rn_ctl_try, reasons are not printed. */
 static struct {
   bool is_on;
@@ -46,7 +59,10 @@ static int ctl_dial(const char *path, uint32_t timeout_s) {
       close(fd);
     return -1;
   }
-  if (connect(fd, (struct sockaddr *)&a, sizeof(a)) == 0)
+  int err;
+  while (must_repeat(err = connect(fd, (struct sockaddr *)&a, sizeof(a))))
+    ;
+  if (err == 0)
     return fd;
   bool absent = errno == ENOENT || errno == ECONNREFUSED;
   rn_ctl_fail(path, absent ? "no node is running here; start one (systemctl start rpcnet, or "
@@ -85,7 +101,7 @@ static ssize_t ctl_receive(int fd, struct text *t) {
     t->bytes = more;
     t->cap = cap;
   }
-  ssize_t got = recv(fd, t->bytes + t->len, t->cap - t->len, 0);
+  ssize_t got = receive(fd, t->bytes + t->len, t->cap - t->len);
   if (got > 0)
     t->len += (size_t)got;
   return got;
@@ -168,7 +184,7 @@ static int ctl_open(const char *path, const char *request, uint32_t timeout_s) {
   if (fd < 0)
     return -1;
   /* Byte by byte, so that the rest stays in the socket. */
-  while (len < sizeof(line) && (got = recv(fd, line + len, 1, 0)) > 0 && line[len] != '\n')
+  while (len < sizeof(line) && (got = receive(fd, line + len, 1)) > 0 && line[len] != '\n')
     len++;
   if (got <= 0)
     rn_ctl_fail(path, why_none(got));

@@ -12,11 +12,9 @@
 #define CLEAR      "\033[H\033[J" /* moves to the first line, and clears the screen */
 
 static const char request[] = "{\"request\": \"stats\"}";
-static volatile sig_atomic_t stopped;
-
 static void on_signal(int sig) {
   (void)sig;
-  stopped = 1;
+  rn_ctl_stopped = 1;
 }
 
 /* One lcore's counters. In a row of the table: rates per second, busy in percent, and conns as it
@@ -155,7 +153,7 @@ int rn_ctl_watch(const char *socket_path, uint32_t seconds, bool json) {
   signal(SIGPIPE, SIG_IGN);
   if (watch_ask(socket_path, &before) != 0)
     return EXIT_FAILURE;
-  for (bool first = true; !stopped; first = false) {
+  for (bool first = true; !rn_ctl_stopped; first = false) {
     if (nanosleep(&wait, NULL) != 0)
       break; /* a signal */
     if (watch_ask(socket_path, &now) != 0)

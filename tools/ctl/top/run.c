@@ -17,9 +17,7 @@
 #define ONCE_WIDTH  160
 #define ONCE_HEIGHT 1100 /* for all rows of each screen */
 
-static volatile sig_atomic_t stopped;
-
-static void on_signal(int sig) { stopped = sig; }
+static void on_signal(int sig) { rn_ctl_stopped = sig; }
 
 static void sleep_ms(long ms) {
   nanosleep(&(struct timespec){ ms / 1000, ms % 1000 * 1000000 }, NULL);
@@ -118,7 +116,7 @@ static bool has_hung_up(void) {
 static void follow(struct rn_top_watch *w, struct rn_top_view *v) {
   attr_t attributes[RN_TOP_MARKED + 1];
   choose_attributes(attributes);
-  for (uint64_t next_ns = 0; !stopped && !has_hung_up();) {
+  for (uint64_t next_ns = 0; !rn_ctl_stopped && !has_hung_up();) {
     if (rn_sys_now_ns() >= next_ns) {
       next_ns = rn_sys_now_ns() + RN_NS_PER_S;
       if (!v->paused)
