@@ -1,6 +1,6 @@
 """A client of the C library, and what drives it: the threads that wait for it, an event loop of asyncio, or a hub of gevent.
 
-A program may be busy with one item of a stream for longer than the idle timeout. So while a link has streams, a thread of its own, the keeper,
+A program may be busy with one item of a stream for longer than the idle timeout. So while a link has streams, another thread, the keeper,
 runs the client whenever nothing else does. The same holds for long calls of an event loop, which another task may block.
 """
 
@@ -12,12 +12,13 @@ import contextlib
 import contextvars
 import importlib
 import os
+import select
 import sys
 import threading
 import types
 import weakref
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from rpcnet import _native
 
@@ -33,6 +34,25 @@ _STANDS_IN: contextvars.ContextVar[bool] = contextvars.ContextVar("rpcnet_stands
 def _unpatched(module: str, name: str) -> Any:
     monkey = sys.modules.get("gevent.monkey")
     return monkey.get_original(module, name) if monkey else getattr(sys.modules[module], name)
+
+
+def _start_keeper(running: Any, step: Callable[[], object], is_needed: Callable[[], bool]) -> None:
+    """Starts a thread that repeats a step, unless one holds the lock `running`. Without a real thread, streams depend on the program alone."""
+
+    def run() -> None:
+        while True:
+            try:
+                step()
+            finally:
+                running.release()  # before the test, or a stream that begins now would get no keeper
+            if not is_needed() or not running.acquire(False):
+                return
+
+    if running.acquire(False) and isinstance(start := _unpatched("_thread", "start_new_thread"), types.BuiltinFunctionType):
+        try:
+            start(run, ())
+        except RuntimeError:
+            running.release()
 
 
 def for_driver(events: list[tuple[Any, Any]], function: Callable[[], object]) -> None:
@@ -71,12 +91,8 @@ class Link:
         self._keeping = _unpatched("_thread", "allocate_lock")()
 
     def keep(self) -> None:
-        """Starts the keeper, unless it runs. Without a real thread, streams depend on the program alone."""
-        if self._keeping.acquire(False) and isinstance(start := _unpatched("_thread", "start_new_thread"), types.BuiltinFunctionType):
-            try:
-                start(self._run_keeper, ())
-            except RuntimeError:
-                self._keeping.release()
+        """Has a keeper run the client while it has streams. This one needs no GIL, which the program may hold for long."""
+        _start_keeper(self._keeping, self.native.keep, self.native.has_streams)
 
     def keep_call(self, options: Options, change: int) -> None:
         """Counts a call of an event loop: 1 at its start, and -1 at its end."""
@@ -84,16 +100,6 @@ class Link:
             self._long_calls += change
             if change > 0:
                 self.keep()
-
-    def _run_keeper(self) -> None:
-        while True:
-            self._stand_in()
-            self._keeping.release()  # before the test, or a stream that begins now would get no keeper
-            if not (self.native.has_streams() or self._long_calls) or self.is_over() or not self._keeping.acquire(False):
-                return
-
-    def _stand_in(self) -> None:
-        self.native.keep()
 
     def news(self) -> Any:
         """Returns the event that a stream waits for; None if it waits in C."""
@@ -136,10 +142,13 @@ class Link:
 
 
 class _Watched(Link):
-    """An event loop watches the client's descriptor, and wakes the callers."""
+    """An event loop watches the client's descriptor, and wakes the callers. All such links share one keeper, because it needs the GIL."""
+
+    _kept: ClassVar[set[_Watched]]
+    _keeping_all: ClassVar[Any]
 
     def __init__(self, link: Link) -> None:
-        self.native, self.events, self._keeping = link.native, link.events, link._keeping
+        self.native, self.events = link.native, link.events
         self._has_run = self._is_woken = False
         self._fd = self.native.fd()
         if self._fd < 0:
@@ -161,21 +170,53 @@ class _Watched(Link):
         """Lets the loop run a function. Any thread may use it."""
         raise NotImplementedError
 
-    def _stand_in(self) -> None:
+    def keep(self) -> None:
+        self._has_run = True
+        _Watched._kept.add(self)
+        _start_keeper(_Watched._keeping_all, _Watched._keep_all, lambda: bool(_Watched._kept))
+
+    def _needs_keeper(self) -> bool:
+        return (self.native.has_streams() or self._long_calls > 0) and not self.is_over()
+
+    @staticmethod
+    def _keep_all() -> None:
+        """Runs each client that has work which its loop has left undone."""
         _STANDS_IN.set(True)
-        self._has_run = False
         _unpatched("time", "sleep")(_KEEP_S)
-        if not self._has_run:
-            self.native.process()
-            if self.events and not self._is_woken:
-                self._is_woken = True
+        poll, idle = _unpatched(select.__name__, "poll")(), {}
+        for link in _Watched._kept.copy():
+            _Watched._kept.discard(link)  # before the test, or a stream that begins now would get no keeper
+            if link._needs_keeper():
+                _Watched._kept.add(link)
+                if not link._has_run:
+                    idle[link] = link._fd
+                    poll.register(link._fd, select.POLLIN)
+                link._has_run = False
+        ready = dict(poll.poll(0))
+        for link, fd in idle.items():
+            if fd in ready:
+                link._stand_in()
+
+    def _stand_in(self) -> None:
+        self.native.process()
+        if self.events and not self._is_woken:
+            self._is_woken = True
+            with contextlib.suppress(ValueError):  # gevent's loop has just been destroyed
                 self._soon(self._deliver)
+
+    @staticmethod
+    def _reset_keeper() -> None:
+        _Watched._kept, _Watched._keeping_all = set(), _unpatched("_thread", "allocate_lock")()
 
     def _process(self) -> None:
         self._has_run = True
         self.native.process()
         if self.events:
             self._deliver()
+
+
+_Watched._reset_keeper()
+os.register_at_fork(after_in_child=_Watched._reset_keeper)
 
 
 class LoopLink(_Watched):

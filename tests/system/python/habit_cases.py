@@ -292,6 +292,22 @@ def busy_program(scene):
                 time.sleep(0.02)""")
 
 
+def many_clients(scene):
+    """a hundred clients of an event loop with a stream each share one thread"""
+    with dev_node(scene.work, "--listen", "8062"):
+        _prints(scene, "crowd", """
+            from helpers import same
+
+            async def main():
+                streams = [rpcnet.AsyncClient("localhost:8062").stream("echo_stream") for _ in range(100)]
+                for stream in streams:
+                    await stream.send("a")
+                    same(await anext(stream), b"a")
+                same(len(os.listdir("/proc/self/task")) < 10, True)
+
+            asyncio.run(main())""")
+
+
 def killed_client(scene):
     """the jobs of a client that is killed are cancelled after quic.max_idle_timeout"""
     with dev_node(scene.work, "--listen", "8060"), script(scene, "abandoned", """
