@@ -92,12 +92,27 @@ void liveness_dialled(struct rn_quic_conn *c) {
   liveness_note_sign(c->q, &(struct rn_path){ .remote = c->path.remote });
 }
 
+/* Whether the path of c holds a packet for longer than the pause between two PINGs. If so, c gets a
+ * PING too, because an idle connection would keep that sample for seconds. */
+static bool probe_queue(struct rn_quic_conn *c) {
+  ngtcp2_conn_info info;
+  if (c->state != CONN_READY || c->server || !conn_info(c, &info) ||
+      info.latest_rtt <= info.min_rtt || info.latest_rtt - info.min_rtt <= PING_PAUSE_NS)
+    return false;
+  if (info.bytes_in_flight == 0)
+    rn_quic_conn_probe(c);
+  return true;
+}
+
 /* Counts what has come in place of an answer to the last PING. */
 static void count_signs(struct rn_quic_doubt *d, const struct rn_quic_conn *c) {
   struct rn_quic *q = c->q;
   const struct rn_path anew = { .remote = c->path.remote };
   d->reset_pings += has_sign(q, &c->path, d->last_ns);
-  d->alone_pings += q->answered_ns > d->first_ns;
+  if (q->answered_ns > d->first_ns) {
+    d->alone_pings++;
+    d->clear_pings += !probe_queue(q->answerer);
+  }
   if (!c->tls.blocks || q->cid_cfg.lcore_count > 1)
     d->replaced_pings += d->replaced_pings > 0 || has_sign(q, &anew, d->last_ns);
 }
@@ -124,7 +139,9 @@ enum rn_quic_verdict rn_quic_doubt_ping(struct rn_quic_doubt *d, struct rn_quic_
     return RN_QUIC_DOUBTED;
   /* After an outage of our own link, ARP brings the paths back up to seconds apart. */
   const uint32_t enough = ngtcp2_min(d->pings / 2, 3 * SILENT_PINGS);
-  return d->alone_pings > enough ? RN_QUIC_SILENT_ALONE : RN_QUIC_SILENT;
+  if (d->alone_pings <= enough)
+    return RN_QUIC_SILENT;
+  return d->clear_pings > enough ? RN_QUIC_SILENT_ALONE : RN_QUIC_SILENT_CONGESTED;
 }
 
 enum rn_quic_verdict rn_quic_doubt_watch(struct rn_quic_doubt *d, struct rn_quic_conn *c) {

@@ -71,7 +71,10 @@ enum rn_quic_verdict {
   RN_QUIC_HEARD,
   RN_QUIC_DOUBTED,
   RN_QUIC_SILENT,      /* for RN_QUIC_SILENT_NS and ten PINGs */
-  RN_QUIC_SILENT_ALONE /* the same, while another server answers this endpoint */
+  /* The same, while another server answers this endpoint, but through a long queue. That queue may
+   * be on our own link, and drop the PINGs. Calls may move, but none may fail. */
+  RN_QUIC_SILENT_CONGESTED,
+  RN_QUIC_SILENT_ALONE /* the same without such a queue */
 };
 
 /* Of one connection. It begins as zero, and begins anew by itself when the server is heard. */
@@ -83,6 +86,7 @@ struct rn_quic_doubt {
   uint32_t pings;
   uint32_t reset_pings;    /* those that a reset with an unknown token has answered */
   uint32_t alone_pings;    /* those since another server was heard */
+  uint32_t clear_pings;    /* of these: those at which its path had no long queue */
   uint32_t replaced_pings; /* those since a new handshake with the same address */
 };
 

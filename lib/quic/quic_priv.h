@@ -330,6 +330,8 @@ struct rn_quic {
 
   struct backlog backlog;
   uint64_t answered_ns;     /* when any connection that we dialled last read a datagram */
+  /* That connection. It may have ended since. */
+  struct rn_quic_conn *answerer;
   struct rn_list dirty;     /* connections that may have something to send, oldest first */
   struct rn_list lingering; /* connections that ended and keep their slot for 3 PTO, oldest first */
   struct rn_list signing;   /* connections that wait for a signature */

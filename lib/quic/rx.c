@@ -217,8 +217,10 @@ static void read_guarded(struct rn_quic_conn *c, void *arg) {
     if (c->ng->cstat.pto_count > 1 && clock_ns(q) - c->heard_ns > OUTAGE_NS)
       rn_quic_conn_probe(c);
     c->heard_ns = clock_ns(q);
-    if (!c->server)
+    if (!c->server) {
       q->answered_ns = c->heard_ns;
+      q->answerer = c;
+    }
     conn_settle(c);
     conn_mark_dirty(c);
   } while (r->taken < r->count && c->ng != NULL);

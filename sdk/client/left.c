@@ -68,8 +68,8 @@ bool rn_left_look(struct rn_left *l, const struct rn_diverter *diverter) {
       any_silent |= verdict >= RN_QUIC_SILENT;
       if (verdict >= RN_QUIC_SILENT) /* for claims */
         rn_quic_conn_tell_silent(old->conn, verdict);
-      if (verdict == RN_QUIC_SILENT_ALONE && diverter != NULL)
-        has_calls = diverter->divert(diverter->ctx, old->conn, true);
+      if (verdict >= RN_QUIC_SILENT_CONGESTED && diverter != NULL)
+        has_calls = diverter->divert(diverter->ctx, old->conn, verdict == RN_QUIC_SILENT_ALONE);
     }
     if (!has_calls)
       close_conn(l, i);
