@@ -173,6 +173,15 @@ static int on_metadata(struct apps *a, struct app_call *c, const struct up_msg *
   return RN_OK;
 }
 
+static int on_ahead(struct app_call *c, const struct up_msg *m) {
+  if (!c->is_stream || c->up_left > 0 || m->len > 0)
+    return RN_ERR_CORRUPT;
+  c->entry.has_spoken = true;
+  if (c->rpc != NULL && rn_call_send_metadata(c->rpc) != RN_OK)
+    apps_up_ended(c);
+  return RN_OK;
+}
+
 /* ---- items ---- */
 
 /* Sends an item to the client, or keeps it with those that wait for the client. */
@@ -274,6 +283,8 @@ static int take(struct apps *a, struct attached *app, uint16_t type, const struc
     return m->len == 0 ? apps_call_returned(a, c) : RN_ERR_CORRUPT;
   case RN_UP_METADATA:
     return on_metadata(a, c, m);
+  case RN_UP_AHEAD:
+    return on_ahead(c, m);
   case RN_UP_OFFER:
     return apps_room_offer(a, c, m);
   case RN_UP_FINISHED:

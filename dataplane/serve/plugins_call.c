@@ -436,6 +436,12 @@ static int send_metadata(struct plugin_call *c, const uint8_t *fields, size_t le
   return RPCNET_ERROR;
 }
 
+static int send_ahead(struct plugin_call *c) {
+  if (c->rpc != NULL && rn_call_send_metadata(c->rpc) != RN_OK)
+    cancel(c);
+  return RPCNET_OK;
+}
+
 static const struct plugin_call *parent_of(const struct rpcnet_call *handle) {
   return here != NULL ? find(here, (uintptr_t)handle) : NULL;
 }

@@ -475,6 +475,14 @@ int rpcnet_stream_end(struct rpcnet_stream *s);
  * also none or that text. Only the Rust crate and release 0.1.0 cannot tell the two apart. */
 struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_ms);
 
+/* Returns the metadata that the service has sent ahead of its items, with
+ * rpcnet_call_send_metadata, as an answer without data. Give it to rpcnet_answer_free. Use this in
+ * the thread that takes items, before it takes the first; it waits as rpcnet_stream_next does.
+ * Returns NULL if wait_ms have passed, if an item or the end has come instead, or if it has
+ * returned the metadata before. `ready` is called when the metadata arrives. The first item and
+ * the end have these entries too. */
+struct rpcnet_answer *rpcnet_stream_metadata(struct rpcnet_stream *s, uint32_t wait_ms);
+
 /* Returns about how many bytes of memory the stream holds for items that the user has not taken, or
  * that the server has not. `ready` is also called when an item above `stream_bytes` begins to
  * come. */

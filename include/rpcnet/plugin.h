@@ -58,7 +58,7 @@
  * above the node's. A plugin that was built for version 1.1 or before gets no empty item: the call
  * fails. */
 #define RPCNET_PLUGIN_ABI_MAJOR 1
-#define RPCNET_PLUGIN_ABI_MINOR 2
+#define RPCNET_PLUGIN_ABI_MINOR 3
 
 /* What a plugin exports, under the name rpcnet_plugin. The first three fields never change. */
 struct rpcnet_plugin {

@@ -159,6 +159,12 @@ const struct rpcnet_parent *rpcnet_call_parent(struct rpcnet_call *c);
  *   RPCNET_ERROR   the key is not valid (context.h), or there is no memory */
 int rpcnet_call_add_metadata(struct rpcnet_call *c, const char *key, const void *value, size_t len);
 
+/* Sends the entries that a stream has so far, even if there are none, ahead of its first item. The
+ * gateway sends its response headers then, and the stream is no longer retried. Later entries go
+ * with the stream's end. This does nothing the second time, after an item, for a unary call, or on
+ * a node that lacks it. Returns RPCNET_OK, or RPCNET_CLOSED if the call is finished. */
+int rpcnet_call_send_metadata(struct rpcnet_call *c);
+
 /* ---- deadline and cancellation ---- */
 
 /* Returns the nanoseconds until the caller, a director or the node gives up the call: 0 if that

@@ -44,6 +44,10 @@
  *   PART bytes                       --->
  *                                    <---  MORE ... MORE   that many bytes; the rest stays offered
  *
+ * Version 6 adds:
+ *
+ *                                    <---  AHEAD            a stream's metadata so far leaves now
+ *
  * RN_ATTACH_WINDOW limits the items of each direction.
  *
  * The application ends each call, exactly once. If the bytes are longer than a piece
@@ -66,7 +70,7 @@
 
 /* Raise it with every change of this file that an application with an older library would not
  * understand. */
-#define RN_ATTACH_VERSION       5u
+#define RN_ATTACH_VERSION       6u
 #define RN_ATTACH_VERSION_LEAST 1u /* node and library still speak it */
 
 #define RN_ATTACH_LCORES_MAX 32u
@@ -119,6 +123,7 @@ enum rn_attach_up {
   RN_UP_OFFER,    /* value: 1 if the handler has finished the call, else 0 */
   RN_UP_FINISHED, /* the handler has finished a call after its OFFER; the rest still follows */
   RN_UP_ABORT,    /* as ERROR, but the application ends the stream later */
+  RN_UP_AHEAD,
   RN_UP_COUNT
 };
 

@@ -13,6 +13,8 @@
 static bool context_of(const SERVICE_CALL *c, struct rn_context *out);
 /* Sends fields of metadata. Returns as rpcnet_call_add_metadata. */
 static int send_metadata(SERVICE_CALL *c, const uint8_t *fields, size_t len);
+/* Returns as rpcnet_call_send_metadata. */
+static int send_ahead(SERVICE_CALL *c);
 /* For struct rpcnet_parent. A call that is finished is no mistake here. */
 static uint64_t parent_left_ns(const struct rpcnet_call *handle);
 static int parent_is_cancelled(const struct rpcnet_call *handle);
@@ -144,4 +146,9 @@ int rpcnet_call_add_metadata(struct rpcnet_call *handle, const char *key, const 
     return err == RN_ERR_TOOBIG ? RPCNET_TOOBIG : RPCNET_ERROR;
   c->metadata_bytes += (uint32_t)bytes;
   return send_metadata(c, field, bytes);
+}
+
+int rpcnet_call_send_metadata(struct rpcnet_call *handle) {
+  SERVICE_CALL *c = call_of(handle);
+  return c != NULL ? send_ahead(c) : RPCNET_CLOSED;
 }

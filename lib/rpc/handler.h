@@ -109,6 +109,9 @@ void rn_call_reject(struct rn_call *c, const struct rn_status *st);
 int rn_call_add_metadata(struct rn_call *c, const uint8_t *fields, size_t len);
 /* Drops those that are not sent yet. */
 void rn_call_drop_metadata(struct rn_call *c);
+/* Sends a stream's first block now, if it is still due. RN_OK; RN_ERR_CLOSED: there was no room,
+ * and the call has ended. */
+int rn_call_send_metadata(struct rn_call *c);
 
 /* Calls handler->timer at that time, once. Setting it again moves it. */
 void rn_call_timer(struct rn_call *c, uint64_t at_ns);

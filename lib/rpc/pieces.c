@@ -193,6 +193,14 @@ int pieces_flush(struct rn_call *c) {
   return RN_ERR_CLOSED;
 }
 
+int pieces_keep(struct rn_call *c, const void *bytes, size_t len) {
+  if (pieces_room(c, len) != RN_OK)
+    return RN_ERR_LIMIT;
+  memcpy(c->answer->bytes + c->answer->len, bytes, len);
+  c->answer->len += len;
+  return RN_OK;
+}
+
 void pieces_end(struct rn_call *c, const void *bytes, size_t len) {
   static const struct rn_handler nobody = { .kind = RN_HANDLER_STREAMING };
   struct body *b = c->answer;
@@ -200,13 +208,10 @@ void pieces_end(struct rn_call *c, const void *bytes, size_t len) {
     b->len = b->used;
     b->left = 0;
   }
-  if (pieces_room(c, len) != RN_OK) {
+  if (pieces_keep(c, bytes, len) != RN_OK) {
     reply_give_up(c, RN_REASON_NO_SEND_BUFFER);
     return;
   }
-  b = c->answer;
-  memcpy(b->bytes + b->len, bytes, len);
-  b->len += len;
   if (c->has_flow)
     room_leave(c);
   c->h = &nobody;

@@ -387,6 +387,8 @@ void reply_from_body(struct rn_call *c, struct body *b, uint8_t *from, size_t by
 /* pieces.c: gives the kept bytes to the stream. RN_OK: no bytes are kept any more; RN_ERR_AGAIN:
  * the stream does not take them yet; RN_ERR_CLOSED: it never will. */
 int pieces_flush(struct rn_call *c);
+/* Keeps bytes for the next pieces_flush. RN_OK, or RN_ERR_LIMIT. */
+int pieces_keep(struct rn_call *c, const void *bytes, size_t len);
 static inline bool pieces_await_reader(const struct rn_call *c) {
   return c->has_flow && c->flow.awaits_reader;
 }

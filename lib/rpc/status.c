@@ -94,17 +94,34 @@ static struct rn_status with_extras(struct rn_call *c, const struct rn_status *s
   return all;
 }
 
-size_t status_head(struct rn_call *c, uint8_t out[RN_BLOCK_BYTES_MAX]) {
+static size_t put_head(struct rn_call *c, uint32_t has, uint8_t out[RN_BLOCK_BYTES_MAX]) {
   if (!c->blocks || c->head == FIRST_BLOCK_SENT)
     return 0;
   struct rn_status all = with_extras(c, NULL);
-  all.has |= c->bare_items ? RN_HAS(BARE_ITEMS) : 0;
+  all.has |= has | (c->bare_items ? RN_HAS(BARE_ITEMS) : 0);
   return put(&all, out);
+}
+
+size_t status_head(struct rn_call *c, uint8_t out[RN_BLOCK_BYTES_MAX]) {
+  return put_head(c, 0, out);
 }
 
 void status_head_sent(struct rn_call *c) {
   c->head = FIRST_BLOCK_SENT;
   rn_call_drop_metadata(c);
+}
+
+int rn_call_send_metadata(struct rn_call *c) {
+  uint8_t block[RN_BLOCK_BYTES_MAX];
+  const size_t bytes = c->state == CALL_STREAMING ? put_head(c, RN_HAS(AHEAD), block) : 0;
+  if (bytes == 0)
+    return RN_OK;
+  status_head_sent(c);
+  const int err = rn_quic_stream_write(c->s, block, bytes, false);
+  if (err == RN_OK || (err == RN_ERR_AGAIN && pieces_keep(c, block, bytes) == RN_OK))
+    return RN_OK;
+  reply_give_up(c, RN_REASON_NO_SEND_BUFFER);
+  return RN_ERR_CLOSED;
 }
 
 /* ---- errors and ends ---- */

@@ -143,7 +143,7 @@ static inline int block_get(const uint8_t *buf, size_t len, struct rn_fields *ou
 #define STATUS_FIELDS                                                                              \
   (RN_HAS(METADATA) | RN_HAS(CODE) | RN_HAS_LOAD | RN_HAS(TEXT) | RN_HAS(DETAILS) |                \
    RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE) | RN_HAS(BARE_ITEMS) | RN_HAS(ATTEMPTS) |                    \
-   RN_HAS(IDEMPOTENT) | RN_HAS(NO_ROOM))
+   RN_HAS(IDEMPOTENT) | RN_HAS(NO_ROOM) | RN_HAS(AHEAD))
 /* The types that are written from `fields`. */
 #define PASSED_FIELDS (RN_HAS(METADATA) | RN_HAS(CLAIM) | RN_HAS_OTHERS)
 
@@ -502,6 +502,8 @@ size_t rn_status_put(const struct rn_status *x, uint8_t *out, size_t cap) {
     field_put(&w, RN_FIELD_IDEMPOTENT, NULL, 0);
   if ((x->has & RN_HAS(NO_ROOM)) != 0)
     field_put(&w, RN_FIELD_NO_ROOM, NULL, 0);
+  if ((x->has & RN_HAS(AHEAD)) != 0)
+    field_put(&w, RN_FIELD_AHEAD, NULL, 0);
   pass_on(&w, &x->fields, x->has, STATUS_FIELDS);
   return block_end(&w, out);
 }

@@ -72,6 +72,7 @@ enum rn_field {
   RN_FIELD_IDEMPOTENT = 15, /* the call was lost, and its service or route lets it run again */
   RN_FIELD_NO_PLACE = 20,   /* answers NO_QUEUE: the call may go to another worker */
   RN_FIELD_NO_ROOM = 30,    /* with NOT_RUN: there was no buffer, so the caller holds the request */
+  RN_FIELD_AHEAD = 31,      /* the handler has sent this first block ahead of its items */
 };
 
 /* The bits of `has`: RN_HAS(TRACE). */

@@ -239,16 +239,26 @@ static bool context_of(const struct rpcnet_call *c, struct rn_context *out) {
   return true;
 }
 
-static int send_metadata(struct rpcnet_call *c, const uint8_t *fields, size_t len) {
+static int say_metadata(struct rpcnet_call *c, uint16_t type, const uint8_t *fields, size_t len) {
   struct rn_link *l = c->link;
   if (!is_ours(c))
     return RPCNET_CLOSED;
   pthread_mutex_lock(&l->lock);
   const bool finished = c->finished;
   if (c->has_context && !finished && !c->cancelled && !l->dead)
-    rn_say(c, RN_UP_METADATA, 0, fields, (uint32_t)len, false);
+    rn_say(c, type, 0, fields, (uint32_t)len, false);
   pthread_mutex_unlock(&l->lock);
   return finished ? RPCNET_CLOSED : RPCNET_OK;
+}
+
+static int send_metadata(struct rpcnet_call *c, const uint8_t *fields, size_t len) {
+  return say_metadata(c, RN_UP_METADATA, fields, len);
+}
+
+static int send_ahead(struct rpcnet_call *c) {
+  if (c->streaming && c->link->version >= 6)
+    return say_metadata(c, RN_UP_AHEAD, (const uint8_t *)"", 0);
+  return c->finished ? RPCNET_CLOSED : RPCNET_OK;
 }
 
 static uint64_t parent_left_ns(const struct rpcnet_call *handle) {

@@ -72,6 +72,7 @@ struct rn_link *rn_link_new(const struct rn_attach_msg *welcome, const int *fds,
   l->thread = pthread_self();
   l->forks = rn_forks();
   l->takes_empty = welcome->version >= 4;
+  l->version = welcome->version;
   l->lcore_count = size.lcore_count;
   l->piece = (uint32_t)rn_attach_piece(&size);
   l->answer_max = welcome->answer_max == 0 || welcome->answer_max > UINT32_MAX

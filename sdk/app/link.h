@@ -201,6 +201,7 @@ struct rn_link {
   uint32_t answer_max;
   uint32_t calls_max;
   bool takes_empty; /* the node knows empty items, and RN_UP_ABORT */
+  uint16_t version; /* of attach/calls.h */
   void *user;
   int bell; /* the lcores ring it */
   int poke; /* wakes the worker */

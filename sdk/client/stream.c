@@ -55,6 +55,7 @@ void rn_stream_free(struct rpcnet_stream *s) {
   queue_clear(&s->out);
   queue_clear(&s->kept);
   free(s->held);
+  free(s->ahead);
   rpcnet_answer_free(s->end);
   free(s->fields);
   rn_job_fini(&s->job);
@@ -122,8 +123,6 @@ static bool take_block(struct rpcnet_stream *s, const struct rn_status *status) 
   return true;
 }
 
-static void on_head(void *user, const struct rn_status *status) { (void)take_block(user, status); }
-
 /* The first item gets the metadata that came before it. */
 static struct piece *first_piece_new(struct rn_fields fields, const void *data, size_t len) {
   size_t count = 0;
@@ -159,6 +158,27 @@ static bool stop_keeping(struct rpcnet_stream *s) {
   s->beside_bytes = 0;
   queue_clear(&s->kept);
   return was_stopped;
+}
+
+/* The user may act on metadata that comes ahead, so no other attempt may bring other entries. */
+static void on_head(void *user, const struct rn_status *status) {
+  struct rpcnet_stream *s = user;
+  if (!take_block(s, status) || (status->has & RN_HAS(AHEAD)) == 0)
+    return;
+  struct piece *p = first_piece_new(status->fields, "", 0);
+  if (p == NULL) {
+    rn_job_fail(&s->job, RN_REASON_CLIENT_NO_MEMORY, "for the metadata");
+    return;
+  }
+  pthread_mutex_lock(&s->job.cl->lock);
+  const bool stops = stop_keeping(s);
+  s->ahead = p;
+  s->had_ahead = true;
+  wake(s->reader);
+  pthread_mutex_unlock(&s->job.cl->lock);
+  tell(s);
+  if (stops)
+    stop_sending(s);
 }
 
 static void hold(struct rpcnet_stream *s, struct piece *p) {

@@ -46,6 +46,8 @@ struct rpcnet_stream {
   struct rn_list all_node;  /* in rpcnet_client.streams */
   struct rn_list news_node; /* in rpcnet_client.stream_news, or linked to itself */
   struct queue in, out;
+  struct piece *ahead; /* for rpcnet_stream_metadata; NULL: none */
+  bool had_ahead;
   struct rn_waiter *reader, *writer;
   uint32_t inside; /* threads that send or take items: `ready` may close the stream under them */
   struct rpcnet_answer *end; /* how it ended; NULL: it has not */

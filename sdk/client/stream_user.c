@@ -180,6 +180,22 @@ struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_
   return a;
 }
 
+struct rpcnet_answer *rpcnet_stream_metadata(struct rpcnet_stream *s, uint32_t wait_ms) {
+  if (s == NULL || rn_library_refusal(s->job.cl, false) != NULL)
+    return NULL;
+  const uint64_t began_ns = rn_client_now();
+  stream_enter(s);
+  if (wait_ms == 0)
+    rn_turn_visit(s->job.cl, 0);
+  while (!s->had_ahead && s->in.first == NULL && s->end == NULL && !s->closed &&
+         await(s->job.cl, &s->reader, began_ns, wait_ms))
+    ;
+  struct piece *p = s->ahead;
+  s->ahead = NULL;
+  stream_leave(s);
+  return p != NULL ? &p->a : NULL;
+}
+
 size_t rpcnet_stream_memory(struct rpcnet_stream *s) {
   if (s == NULL || s->job.cl->forks != rn_forks())
     return 0;

@@ -91,6 +91,7 @@ static void free_if_unused(struct rpcnet_stream *c) {
   }
   free(c->gather);
   free(c->end);
+  rpcnet_answer_free(c->ahead);
   free(c->terms);
   free(c->fields);
   free(c->lists[0]);
@@ -215,6 +216,20 @@ static void add_item(struct rpcnet_stream *c, struct rn_test_answer *item, bool 
   tell_caller(c);
 }
 
+static void send_ahead(struct rpcnet_stream *c) {
+  struct rpcnet_answer a = { .data = "", .may_have_run = 1 };
+  void *list = NULL;
+  if (c->had_item || c->had_ahead)
+    return;
+  c->had_ahead = true;
+  c->ahead_bytes = c->fields_bytes;
+  rn_test_need(rn_answer_set_metadata(&a, (struct rn_fields){ c->fields, c->fields_bytes }, &list),
+               "memory");
+  c->ahead = rn_answer_copy(&a);
+  free(list);
+  tell_caller(c);
+}
+
 /* As in librpcnet, an end after an item that failed is an error, and replaces that item. */
 static void end_stream(struct rpcnet_stream *c) {
   char text[RN_TEST_TEXT_BYTES];
@@ -257,6 +272,8 @@ static void deliver(struct rpcnet_stream *c, uint64_t value) {
   } else if (type == RN_UP_ITEM_ERROR) {
     add_item(c, rn_test_answer(RPCNET_ANSWER_OK, RN_WIRE_FAILED_TEXT, strlen(RN_WIRE_FAILED_TEXT)),
              true);
+  } else if (type == RN_UP_AHEAD) {
+    send_ahead(c);
   } else if (type == RN_UP_TAKEN) {
     c->sent -= value;
     rn_test_changed();

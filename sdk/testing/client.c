@@ -405,6 +405,19 @@ struct rpcnet_answer *rpcnet_stream_next(struct rpcnet_stream *s, uint32_t wait_
   return a;
 }
 
+static bool has_begun(const struct rpcnet_stream *s) { return s->had_ahead || has_news(s); }
+
+struct rpcnet_answer *rpcnet_stream_metadata(struct rpcnet_stream *s, uint32_t wait_ms) {
+  if (s == NULL)
+    return NULL;
+  rn_test_lock();
+  (void)await(s, has_begun, rn_test_after(wait_ms));
+  struct rpcnet_answer *a = s->ahead;
+  s->ahead = NULL;
+  unlock_stream(s);
+  return a;
+}
+
 void rpcnet_stream_close(struct rpcnet_stream *s) {
   if (s == NULL)
     return;

@@ -47,6 +47,7 @@ void rn_test_add_metadata(struct rpcnet_stream *c, const void *fields, size_t le
 }
 
 void rn_test_show_metadata(struct rpcnet_stream *c, struct rn_test_answer *a) {
-  const struct rn_fields fields = { c->fields, c->fields_bytes };
+  const struct rn_fields fields = { c->fields, c->had_ahead && a != c->end ? c->ahead_bytes
+                                                                           : c->fields_bytes };
   rn_test_need(rn_answer_set_metadata(&a->a, fields, &c->lists[a == c->end]), "memory");
 }

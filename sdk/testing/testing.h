@@ -58,6 +58,9 @@ struct rpcnet_stream {
   size_t fields_bytes;
   void *lists[2]; /* memory of the metadata of the first item, and of the end */
   bool had_item;
+  bool had_ahead;
+  size_t ahead_bytes;          /* of `fields`, if had_ahead */
+  struct rpcnet_answer *ahead; /* for rpcnet_stream_metadata; NULL: none */
 
   uint64_t sent;  /* bytes of items that the handler has not reported as taken */
   bool held_back; /* rpcnet_stream_send has returned RPCNET_AGAIN */

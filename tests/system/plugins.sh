@@ -140,9 +140,9 @@ TEXT
 }
 refused 'a missing file' 'No such file or directory'
 make_bad 2 0 'return 0'
-refused 'another major version' 'it was built for ABI 2.0, but this node has ABI 1.2'
+refused 'another major version' 'it was built for ABI 2.0, but this node has ABI 1.3'
 make_bad 1 7 'return rpcnet_call_unheard_of()'
-refused 'a later minor version' 'it was built for ABI 1.7, but this node has ABI 1.2'
+refused 'a later minor version' 'it was built for ABI 1.7, but this node has ABI 1.3'
 make_bad 1 0 'return rpcnet_call_unheard_of()'
 refused 'a missing function' 'undefined symbol: rpcnet_call_unheard_of'
 make_bad 1 0 'return rpcnet_app_unary(app, "echo", handler)'

@@ -274,6 +274,13 @@ static PyObject *call_add_metadata(PyObject *object, PyObject *args) {
                                    : RPCNET_CLOSED);
 }
 
+static PyObject *call_send_metadata(PyObject *object, PyObject *unused) {
+  (void)unused;
+  if (handle_of(object) != NULL)
+    (void)rpcnet_call_send_metadata(handle_of(object));
+  Py_RETURN_NONE;
+}
+
 /* ---- Call: context ---- */
 
 /* Returns NULL with an exception if the call is finished. */
@@ -352,6 +359,7 @@ static PyMethodDef call_methods[] = {
   RN_PY_ARGS("_fail", call_fail),
   RN_PY_BARE("_end", call_end),
   RN_PY_ARGS("_add_metadata", call_add_metadata),
+  RN_PY_BARE("_send_metadata", call_send_metadata),
   RN_PY_BARE("_method", call_method),
   RN_PY_BARE("_caller", call_caller),
   RN_PY_BARE("_metadata", call_metadata),

@@ -110,6 +110,10 @@ class Call(_native.Call):
         if status not in (errors.OK, errors.CLOSED):
             raise ValueError(f"a key of metadata has 1 to 255 of a-z, 0-9, '-', '_' and '.', unlike {key!r}")
 
+    def send_metadata(self) -> None:
+        """Sends the entries of a stream now, ahead of its first item. Later entries go with its end. For a unary call this does nothing."""
+        self._send_metadata()
+
     def _drop(self) -> None:
         """Finishes a cancelled call whose handler does not run."""
         self._fail(errors.Code.CANCELLED, b"the caller has given up", b"")

@@ -115,6 +115,13 @@ impl Context {
             Some(_) => Err(RpcError::InternalError(format!("{key:?} is not valid as a key of metadata"))),
         }
     }
+
+    /// Sends the entries of a stream now, ahead of its first item. Later entries go with its end. For a unary call,
+    /// this does nothing.
+    pub fn send_metadata(&self) {
+        // SAFETY: `with` gives a valid call.
+        self.call.with(|c| unsafe { sys::rpcnet_call_send_metadata(c) });
+    }
 }
 
 /// Leaves out the values of the metadata, which may be secrets.

@@ -75,6 +75,7 @@ extern "C" {
     pub fn rpcnet_call_all_metadata(c: *mut Call, count: *mut usize) -> *const Metadata;
     pub fn rpcnet_call_trace(c: *mut Call) -> *const crate::Trace;
     pub fn rpcnet_call_trace_state(c: *mut Call) -> *const c_char;
+    pub fn rpcnet_call_send_metadata(c: *mut Call) -> c_int;
     pub fn rpcnet_call_add_metadata(c: *mut Call, key: *const c_char, value: *const c_void, len: usize) -> c_int;
 }
 

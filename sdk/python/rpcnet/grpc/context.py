@@ -114,6 +114,7 @@ class _Base:
     def _send_headers(self, initial_metadata: Any) -> None:
         for key, value in metadata.to_send(initial_metadata):
             self.rpcnet_call.add_metadata(key, value)
+        self.rpcnet_call.send_metadata()
         self._has_begun = True
 
     def _status(self) -> Code:
