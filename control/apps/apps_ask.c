@@ -267,12 +267,13 @@ static void on_serve(struct rn_app *app, const struct rn_attach_msg *m) {
   rn_app_tell(app, RN_MSG_APP_SERVE);
 }
 
-static void on_forget(struct rn_app *app, uint32_t number) {
+static void on_forget(struct rn_app *app, uint32_t number, bool pauses) {
   app->method = find_number(app, number);
   if (app->method == NULL) {
     refuse(app, number, "this application serves no method of number %u", number);
     return;
   }
+  app->pauses = pauses;
   rn_app_listen(app, false);
   rn_app_tell(app, RN_MSG_APP_FORGET);
 }
@@ -296,10 +297,11 @@ static void served(struct rn_app *app) {
 static void forgotten(struct rn_app *app) {
   struct rn_app_method *m = app->method;
   const bool undo = app->undo;
-  rn_apps_forget(m);
+  if (!app->pauses)
+    rn_apps_forget(m);
   rn_list_remove(&m->node);
   app->method = NULL;
-  app->undo = false;
+  app->undo = app->pauses = false;
   if (undo)
     refuse(app, m->number, "%.200s: this node has no room for one more method", m->name);
   else
@@ -331,7 +333,7 @@ void rn_app_asked(struct rn_app *app, const struct rn_attach_msg *m) {
   } else if (m->type == RN_ATTACH_SERVE && attached) {
     on_serve(app, m);
   } else if (m->type == RN_ATTACH_FORGET && attached) {
-    on_forget(app, m->number);
+    on_forget(app, m->number, m->kind != 0);
   } else if (m->type == RN_ATTACH_LEAVE && app->state == RN_APP_ATTACHED) {
     app->state = RN_APP_LEFT;
     rn_app_listen(app, false);

@@ -34,7 +34,7 @@ static int tell_one(const struct rn_app *app, uint32_t lcore_idx) {
     return rn_node_try(n, lcore_idx, RN_MSG_APP_SERVE, &serve, m->name, strlen(m->name));
   }
   case RN_MSG_APP_FORGET: {
-    const struct rn_msg_app_forget forget = { place, generation, m->number, 0 };
+    const struct rn_msg_app_forget forget = { place, generation, m->number, app->pauses };
     return rn_node_try(n, lcore_idx, RN_MSG_APP_FORGET, &forget, NULL, 0);
   }
   default: /* APP_LEAVE has the same fields */

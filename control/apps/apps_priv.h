@@ -114,6 +114,7 @@ struct rn_app {
   int step_status;              /* RN_OK, or an error that an lcore answered */
   struct rn_app_method *method; /* the method that step is about */
   bool undo;                    /* step takes back an APP_SERVE that not all lcores had room for */
+  bool pauses;                  /* APP_FORGET is for a pause of the method */
 
   struct rn_list methods;
   struct rn_app_use use, next; /* next: being counted */

@@ -255,7 +255,8 @@ static int take_serve(struct apps *a, const struct rn_msg *msg) {
 
 static int take_forget(struct apps *a, const struct rn_msg_app_forget *m) {
   const struct attached *app = find_open(a, m->app, m->generation);
-  const int err = app != NULL ? apps_method_forget(a, app, m->number) : RN_ERR_NOENT;
+  const int err =
+      app != NULL ? apps_method_forget(a, app, m->number, m->pauses != 0) : RN_ERR_NOENT;
   say_done(a, m->app, m->generation, m->number, err);
   return RN_OK;
 }

@@ -156,6 +156,30 @@ int apps_call_returned(struct apps *a, struct app_call *c) {
   return RN_OK;
 }
 
+void apps_call_given_back(struct apps *a, struct app_call *c, bool may_have_run, const char *text,
+                          uint16_t text_bytes) {
+  struct rn_call *rpc = c->rpc;
+  /* A call that has not run uses no attempt, so it must not come to this attachment for ever. */
+  const bool still_serves = (c->method->desk.runners & app_bit(c->app)) != 0;
+  if (rpc == NULL) {
+    apps_call_free(a, c);
+    return;
+  }
+  if (may_have_run ? retries(a, c) : !still_serves && may_move(c)) {
+    a->stats.repeated += may_have_run;
+    take_back(a, c);
+    return;
+  }
+  struct rn_status st = apps_queue_status(c, RN_REASON_APP_LOST);
+  st.has &= still_serves ? ~RN_HAS(NO_ROOM) : UINT32_MAX;
+  st.text = text;
+  st.text_bytes = text_bytes;
+  a->stats.lost++;
+  c->app->lost++;
+  apps_call_free(a, c);
+  rn_call_reject(rpc, &st);
+}
+
 /* ---- handlers ---- */
 
 static void on_admit(struct rn_call *rpc, bool is_whole) {

@@ -252,13 +252,14 @@ static void leave(struct app_method *m, const struct attached *app) {
     begin_grace(m);
 }
 
-int apps_method_forget(struct apps *a, const struct attached *app, uint32_t number) {
+int apps_method_forget(struct apps *a, const struct attached *app, uint32_t number, bool pauses) {
   for (struct rn_list *n = a->methods.next; n != &a->methods; n = n->next) {
     struct app_method *m = RN_LIST_ENTRY(n, struct app_method, node);
     if ((m->desk.runners & app_bit(app)) == 0 || m->numbers[app->idx] != number)
       continue;
     leave(m, app);
-    if (m->desk.runners == 0) /* at once: the application is told that it is done */
+    m->handler.is_absent = m->desk.runners == 0;
+    if (m->desk.runners == 0 && !pauses) /* at once: the application is told that it is done */
       end_method(m, METHOD_UNKNOWN);
     return RN_OK;
   }

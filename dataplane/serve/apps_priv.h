@@ -255,8 +255,8 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
 /* Lets calls of the methods of APP_EXPECT wait for apps.grace. Names that are taken or not allowed
  * are skipped. RN_OK, or RN_ERR_INVAL: the message is malformed. */
 int apps_method_expect(struct apps *a, const struct rn_msg *m);
-/* The attachment no longer serves its method `number`. RN_OK or RN_ERR_NOENT. */
-int apps_method_forget(struct apps *a, const struct attached *app, uint32_t number);
+/* The attachment no longer serves its method `number`. If it only pauses, apps.grace applies. RN_OK or RN_ERR_NOENT. */
+int apps_method_forget(struct apps *a, const struct attached *app, uint32_t number, bool pauses);
 /* The attachment no longer serves any method. apps.grace begins when it has ended. */
 void apps_method_leave(struct apps *a, const struct attached *app);
 /* A call no longer needs the method's handler. */
@@ -269,6 +269,9 @@ extern const struct rn_handler apps_unary, apps_streaming; /* templates: only th
 void apps_call_orphan(struct apps *a, struct app_call *c, bool is_untaken);
 /* The application gives c back. RN_OK, or RN_ERR_CORRUPT: it may not. */
 int apps_call_returned(struct apps *a, struct app_call *c);
+/* Handles RN_UP_GIVE_BACK. text is the caller's error if this node does not retry c. */
+void apps_call_given_back(struct apps *a, struct app_call *c, bool may_have_run, const char *text,
+                          uint16_t text_bytes);
 /* c's handler has finished, although its answer has not come yet. May be called again. */
 void apps_call_free_place(struct apps *a, struct app_call *c);
 /* The RPC call is over, but c stays until its application ends it. */
@@ -300,6 +303,8 @@ void apps_queue_release(struct apps *a, uint32_t count);
 void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict verdict);
 /* c, which no attachment has, loses its place and needs another. It may be gone then. */
 void apps_queue_again(struct apps *a, struct app_call *c);
+/* The status with which apps_queue_refuse fails a call. */
+struct rn_status apps_queue_status(const struct app_call *c, enum rn_reason why);
 /* Ends a claim, or fails a call, as not run if no handler has seen it. Frees c. */
 void apps_queue_refuse(struct apps *a, struct app_call *c, enum rn_reason why);
 /* Handles CTL_DRAIN: ends the claims, and refuses the waiting calls that can go elsewhere. */

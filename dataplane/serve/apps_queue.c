@@ -132,7 +132,7 @@ static bool may_come_again(const struct app_call *c, enum rn_reason why) {
 }
 
 /* A call that may have run ends as lost, whatever keeps it from another attempt. */
-static struct rn_status status_for(const struct app_call *c, enum rn_reason why) {
+struct rn_status apps_queue_status(const struct app_call *c, enum rn_reason why) {
   struct rn_status st = rn_reason_status(RN_REASON_APP_LOST, RN_HAS(ATTEMPTS));
   if (c->past <= PAST_GIVEN)
     st = rn_reason_status(why, RN_HAS(NOT_RUN) | (may_come_again(c, why) ? RN_HAS(NO_ROOM) : 0));
@@ -146,7 +146,7 @@ static struct rn_status status_for(const struct app_call *c, enum rn_reason why)
 void apps_queue_refuse(struct apps *a, struct app_call *c, enum rn_reason why) {
   struct rn_call *rpc = c->rpc;
   const bool is_claim = c->entry.is_claim;
-  const struct rn_status st = status_for(c, why);
+  const struct rn_status st = apps_queue_status(c, why);
   apps_call_free(a, c);
   if (is_claim) {
     rn_claim_end(rpc);
@@ -186,7 +186,7 @@ static void send_away(struct apps *a, struct app_call *c, enum rn_verdict why) {
     return;
   }
   const struct rn_status st =
-      status_for(c, hangs(a, &c->method->desk) ? RN_REASON_APP_HUNG : RN_REASON_APP_BUSY);
+      apps_queue_status(c, hangs(a, &c->method->desk) ? RN_REASON_APP_HUNG : RN_REASON_APP_BUSY);
   apps_call_free(a, c);
   rn_call_send_back(rpc, &st);
 }

@@ -72,6 +72,20 @@ static int on_error(struct apps *a, struct app_call *c, const struct up_msg *m, 
   return RN_OK;
 }
 
+static int on_give_back(struct apps *a, struct app_call *c, const struct up_msg *m) {
+  char text[RN_ATTACH_ERROR_MAX];
+  if (m->len > sizeof(text) || m->head.total != m->len || c->up_left > 0)
+    return RN_ERR_CORRUPT;
+  memcpy(text, m->bytes, m->len);
+  if (!rn_wire_utf8_ok(text, m->len))
+    rn_text_mask(text, m->len, '?');
+  if ((m->head.value & RN_ATTACH_STOPPING) != 0)
+    apps_leave_attached(a, c->app); /* control may not have told us yet */
+  apps_call_given_back(a, c, (m->head.value & RN_ATTACH_MAY_HAVE_RUN) != 0 || c->entry.has_spoken,
+                       text, (uint16_t)m->len);
+  return RN_OK;
+}
+
 /* ---- answers and items in pieces ---- */
 
 /* An application that makes offers may be waiting for a GRANT, so it has to hear of it. */
@@ -281,6 +295,8 @@ static int take(struct apps *a, struct attached *app, uint16_t type, const struc
     return on_taken(c, m);
   case RN_UP_RETURN:
     return m->len == 0 ? apps_call_returned(a, c) : RN_ERR_CORRUPT;
+  case RN_UP_GIVE_BACK:
+    return on_give_back(a, c, m);
   case RN_UP_METADATA:
     return on_metadata(a, c, m);
   case RN_UP_AHEAD:

@@ -301,6 +301,11 @@ static void finish_error(struct plugin_call *c, const struct rn_status *st) {
   release(c);
 }
 
+static void finish_back(struct plugin_call *c, bool may_have_run, const struct rn_status *st) {
+  (void)may_have_run;
+  finish_error(c, st);
+}
+
 static void abort_stream(struct plugin_call *c, const struct rn_status *st) {
   struct rn_call *rpc = c->rpc;
   cancel(c);

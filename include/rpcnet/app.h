@@ -151,6 +151,12 @@ int rpcnet_app_stream(struct rpcnet_app *app, const char *name,
  * application does not serve it. */
 int rpcnet_app_remove(struct rpcnet_app *app, const char *name);
 
+/* Takes no new calls of a method while `paused` is not 0. Its calls in progress go on. New calls go
+ * to other services or workers, or wait for the node's apps.grace, as during a restart. A node that
+ * lacks this treats the method as removed meanwhile. Returns RPCNET_OK, or RPCNET_ERROR if the
+ * application has no such method, or if the node refuses to take it again. */
+int rpcnet_app_pause(struct rpcnet_app *app, const char *name, int paused);
+
 /* Runs handlers until SIGTERM, SIGINT or rpcnet_app_stop. Then it takes no new calls, waits until
  * those in progress are finished, and closes the application. Returns the exit status for main: 0,
  * or 1 after an error or if calls were left without an answer. Prints errors on stderr; no other

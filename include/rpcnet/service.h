@@ -87,6 +87,14 @@ void rpcnet_call_fail_with(struct rpcnet_call *c, enum rpcnet_code code, const c
 void rpcnet_call_error(struct rpcnet_call *c, const char *text);
 void rpcnet_call_errorf(struct rpcnet_call *c, const char *format, ...) RPCNET_PRINTF;
 
+/* Finishes a call whose work belongs to another process, when that process is gone. The node treats
+ * the call as one of a service that has ended. If may_have_run is 0, it goes to another service or
+ * worker. Otherwise it does so only if it is idempotent. If there is no retry, the caller gets
+ * RPCNET_CODE_UNAVAILABLE and text. Use rpcnet_app_stop or rpcnet_app_pause first: only then does
+ * a call that has not run wait for a successor. In a plugin, and on a node that lacks this, it is
+ * rpcnet_call_fail. */
+void rpcnet_call_give_back(struct rpcnet_call *c, int may_have_run, const char *text);
+
 /* ---- send the items of a streaming call ---- */
 
 /* Sends one item of len bytes. It may be empty. The Rust crate and release 0.1.0 cannot carry an

@@ -47,6 +47,7 @@
  * Version 6 adds:
  *
  *                                    <---  AHEAD            a stream's metadata so far leaves now
+ *                                    <---  GIVE_BACK text   as ERROR, but the call may be retried
  *
  * RN_ATTACH_WINDOW limits the items of each direction.
  *
@@ -124,8 +125,12 @@ enum rn_attach_up {
   RN_UP_FINISHED, /* the handler has finished a call after its OFFER; the rest still follows */
   RN_UP_ABORT,    /* as ERROR, but the application ends the stream later */
   RN_UP_AHEAD,
+  RN_UP_GIVE_BACK, /* value: the flags below */
   RN_UP_COUNT
 };
+
+#define RN_ATTACH_MAY_HAVE_RUN 1u
+#define RN_ATTACH_STOPPING     2u /* LEAVE is on its way */
 
 #define RN_ATTACH_FAILURE(code, details_bytes) ((uint64_t)(code) | (uint64_t)(details_bytes) << 8)
 

@@ -47,7 +47,7 @@ struct rn_attach_msg {
    * the application. WELCOME: number of the attachment. HELLO: the application's drain time in
    * milliseconds; 0: not declared. */
   uint32_t number;
-  uint16_t kind; /* SERVE: enum rn_attach_kind */
+  uint16_t kind; /* SERVE: enum rn_attach_kind. FORGET, from version 6 on: 1 if it is a pause */
   /* SERVE: 1: a call may be handled more than once. So if the application dies, another application
    * gets its calls. */
   uint16_t idempotent;

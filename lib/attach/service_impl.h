@@ -34,6 +34,7 @@ static bool is_too_long(const SERVICE_CALL *c, size_t len); /* for an answer or 
 static void finish_reply(SERVICE_CALL *c, const void *data, size_t len);
 /* st has code, text and details, within their limits. The text may not be UTF-8. */
 static void finish_error(SERVICE_CALL *c, const struct rn_status *st);
+static void finish_back(SERVICE_CALL *c, bool may_have_run, const struct rn_status *st);
 static void finish_end(SERVICE_CALL *c);
 /* As finish_error, but the handler gets `cancel`, and still has to finish the stream. */
 static void abort_stream(SERVICE_CALL *c, const struct rn_status *st);
@@ -65,6 +66,14 @@ void rpcnet_call_fail_with(struct rpcnet_call *handle, enum rpcnet_code code, co
     return;
   const struct rn_status st = error_of(code, text, details, len);
   finish_error(c, &st);
+}
+
+void rpcnet_call_give_back(struct rpcnet_call *handle, int may_have_run, const char *text) {
+  SERVICE_CALL *c = call_of(handle);
+  if (c == NULL)
+    return;
+  const struct rn_status st = error_of(RPCNET_CODE_UNAVAILABLE, text, NULL, 0);
+  finish_back(c, may_have_run != 0, &st);
 }
 
 void rpcnet_call_abort(struct rpcnet_call *handle, enum rpcnet_code code, const char *text) {

@@ -177,13 +177,17 @@ const char *rpcnet_app_error(const struct rpcnet_app *app) {
 
 /* --- methods --- */
 
-/* Changes the table, with the application's lock held; the workers tell the node. */
-static void put_method(struct rpcnet_app *app, uint32_t number, struct rn_method *m) {
-  rn_method_release(app->methods[number]);
-  app->methods[number] = m;
+/* With the application's lock held: has the workers tell the node what has changed. */
+static void announce(struct rpcnet_app *app) {
   app->version++;
   for (uint32_t i = 0; i < app->worker_count; i++)
     rn_sys_event_ring(app->workers[i].poke);
+}
+
+static void put_method(struct rpcnet_app *app, uint32_t number, struct rn_method *m) {
+  rn_method_release(app->methods[number]);
+  app->methods[number] = m;
+  announce(app);
 }
 
 static int find(const struct rpcnet_app *app, const char *name) {
@@ -310,14 +314,20 @@ int rpcnet_app_stream(struct rpcnet_app *app, const char *name,
   return add(app, name, &m);
 }
 
-int rpcnet_app_remove(struct rpcnet_app *app, const char *name) {
+enum method_change { METHOD_REMOVE, METHOD_PAUSE, METHOD_RESUME };
+
+static int change_method(struct rpcnet_app *app, const char *name, enum method_change how) {
   struct rn_app_thread *w = usable_worker(app);
   if (w == NULL)
     return RPCNET_ERROR;
   pthread_mutex_lock(&app->lock);
   const int number = find(app, name);
-  if (number >= 0)
+  if (number >= 0 && how == METHOD_REMOVE) {
     put_method(app, (uint32_t)number, NULL);
+  } else if (number >= 0) {
+    app->methods[number]->is_paused = how == METHOD_PAUSE;
+    announce(app);
+  }
   pthread_mutex_unlock(&app->lock);
   if (number < 0) {
     rn_app_thread_trouble(w, "%s: the application does not serve this method", name);
@@ -325,7 +335,16 @@ int rpcnet_app_remove(struct rpcnet_app *app, const char *name) {
   }
   if (w->state == RN_WORKER_HERE)
     (void)rn_worker_settle(w, ANSWER_MS);
-  return RPCNET_OK;
+  return how == METHOD_RESUME && rn_app_thread_is_refused(w, (uint32_t)number) ? refuse(w)
+                                                                               : RPCNET_OK;
+}
+
+int rpcnet_app_remove(struct rpcnet_app *app, const char *name) {
+  return change_method(app, name, METHOD_REMOVE);
+}
+
+int rpcnet_app_pause(struct rpcnet_app *app, const char *name, int paused) {
+  return change_method(app, name, paused != 0 ? METHOD_PAUSE : METHOD_RESUME);
 }
 
 /* --- for programs with their own event loop --- */

@@ -83,6 +83,19 @@ static void finish_error(struct rpcnet_call *c, const struct rn_status *st) {
          st->text_bytes + details_bytes);
 }
 
+static void finish_back(struct rpcnet_call *c, bool may_have_run, const struct rn_status *st) {
+  struct rn_link *l = c->link;
+  if (l->version < 6 || !is_ours(c)) {
+    finish_error(c, st);
+    return;
+  }
+  pthread_mutex_lock(&l->lock);
+  const uint32_t stops = !l->dead && *l->stopping ? RN_ATTACH_STOPPING : 0;
+  pthread_mutex_unlock(&l->lock);
+  finish(c, RN_UP_GIVE_BACK, stops | (may_have_run ? RN_ATTACH_MAY_HAVE_RUN : 0), st->text,
+         st->text_bytes);
+}
+
 static void finish_reply(struct rpcnet_call *c, const void *data, size_t len) {
   finish(c, RN_UP_REPLY, 0, data, len);
 }

@@ -38,6 +38,7 @@ struct rn_method {
   _Atomic uint32_t refs;
   bool streaming;
   bool idempotent;
+  bool is_paused;         /* the application's lock guards it */
   struct rn_group *group; /* NULL: none */
   rpcnet_handler *unary;
   struct rpcnet_stream_events events;

@@ -220,6 +220,17 @@ static bool is_free(const struct rn_link *l, const struct rn_served *s) {
   return s->calls == 0 && s->drained != l->drained;
 }
 
+/* Gives the number of s to a method, which may be NULL. False: the number is not free yet. */
+static bool replace(const struct rn_link *l, struct rn_served *s, struct rn_method *with) {
+  if (s->method != NULL && !is_free(l, s))
+    return false;
+  rn_method_release(s->method);
+  *s = (struct rn_served){ .method = with, .state = RN_SERVED_FORGOTTEN };
+  if (with != NULL)
+    with->refs++;
+  return true;
+}
+
 /* Writes the request for the next difference between the application's methods and those that the
  * node knows. False: no request is due. Hold the application's lock. */
 static bool next_request(struct rn_app_thread *w, struct rn_attach_msg *m) {
@@ -227,23 +238,23 @@ static bool next_request(struct rn_app_thread *w, struct rn_attach_msg *m) {
   for (uint32_t n = 0; n < RN_ATTACH_METHODS_MAX; n++) {
     struct rn_served *s = &w->link->served[n];
     struct rn_method *want = w->app->methods[n];
-    if (s->method == want)
+    const bool is_same = s->method == want;
+    if (is_same &&
+        (want == NULL || s->state != (want->is_paused ? RN_SERVED_YES : RN_SERVED_FORGOTTEN)))
       continue;
     m->number = n;
     if (s->method != NULL && s->state == RN_SERVED_YES) {
       m->type = RN_ATTACH_FORGET;
+      m->kind = is_same;
       return true;
     }
-    if (s->method != NULL && !is_free(w->link, s)) {
+    if (!is_same && !replace(w->link, s, want)) {
       must_wait = true;
       continue;
     }
-    rn_method_release(s->method);
-    s->method = NULL;
-    if (want == NULL)
+    if (want == NULL || want->is_paused)
       continue;
-    want->refs++;
-    *s = (struct rn_served){ .method = want, .state = RN_SERVED_ASKED };
+    s->state = RN_SERVED_ASKED;
     m->type = RN_ATTACH_SERVE;
     m->kind = want->streaming ? RN_ATTACH_STREAMING : RN_ATTACH_UNARY;
     m->idempotent = want->idempotent;
@@ -344,7 +355,7 @@ int rn_worker_settle(struct rn_app_thread *w, uint32_t timeout_ms) {
   const uint64_t end_ns = rn_sys_now_ns() + timeout_ms * RN_NS_PER_MS;
   while (w->state != RN_WORKER_AWAY) {
     ask(w);
-    if (w->asked == 0 && w->state == RN_WORKER_HERE)
+    if ((w->asked == 0 || w->asked == RN_ATTACH_LEAVE) && w->state == RN_WORKER_HERE)
       return RN_OK; /* or the rest has to wait until calls have ended */
     const uint64_t now_ns = rn_sys_now_ns();
     struct pollfd p = { .fd = w->sock, .events = POLLIN };

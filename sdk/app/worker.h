@@ -88,7 +88,7 @@ void rn_app_thread_fini(struct rn_app_thread *w);
  * connect, or the path is not a socket. */
 int rn_app_thread_connect(struct rn_app_thread *w);
 
-/* Waits until the node has answered all requests; handles no calls meanwhile. RN_OK;
+/* Waits until the node has answered all requests but LEAVE; handles no calls meanwhile. RN_OK;
  * RN_ERR_TIMEOUT; RN_ERR_CLOSED: the connection has ended. */
 int rn_worker_settle(struct rn_app_thread *w, uint32_t timeout_ms);
 

@@ -302,10 +302,15 @@ static void take_piece(struct rpcnet_test *t, struct rpcnet_stream *c, uint16_t 
   c->gather->have += len;
   if (len < head->total)
     return;
+  const bool is_back = c->gather_type == RN_UP_GIVE_BACK; /* there is no other service for it */
+  if (is_back) {
+    c->gather_type = RN_UP_ERROR;
+    c->gather->a.may_have_run = (head->value & RN_ATTACH_MAY_HAVE_RUN) != 0;
+  }
   if (c->gather_type == RN_UP_ERROR) /* the application may be first to see that time is over */
     (void)time_call(c);
   if (c->end == NULL)
-    deliver(c, head->value);
+    deliver(c, is_back ? RPCNET_CODE_UNAVAILABLE : head->value);
   if (c->gather_type == RN_UP_REPLY || c->gather_type == RN_UP_ERROR || c->gather_type == RN_UP_END)
     leave_test(t, c);
 }

@@ -137,6 +137,14 @@ static PyObject *app_add(PyObject *object, PyObject *args) {
   return PyBool_FromLong(status == RPCNET_OK);
 }
 
+static PyObject *app_pause(PyObject *object, PyObject *args) {
+  const char *name;
+  int paused;
+  if (!PyArg_ParseTuple(args, "sp", &name, &paused))
+    return NULL;
+  return PyBool_FromLong(rpcnet_app_pause(((struct app *)object)->app, name, paused) == RPCNET_OK);
+}
+
 static PyObject *app_concurrency(PyObject *object, PyObject *args) {
   const char *name, *group;
   unsigned places;
@@ -180,6 +188,7 @@ static PyObject *app_error(PyObject *object, PyObject *unused) {
 
 static PyMethodDef app_methods[] = {
   RN_PY_ARGS("add", app_add),
+  RN_PY_ARGS("pause", app_pause),
   RN_PY_ARGS("concurrency", app_concurrency),
   RN_PY_ARGS("describe", app_describe),
   RN_PY_BARE("fd", app_fd),
