@@ -114,9 +114,7 @@ struct rpcnet_call {
   bool held_back;         /* rpcnet_call_send said RPCNET_AGAIN: `writable` is due */
   bool busy;              /* the worker's thread uses the call: do not free it */
   bool finished_in_turn;  /* by the worker's thread, in a handler or an event */
-  bool was_granted;       /* an offer of it */
   bool had_window;        /* RN_DOWN_WINDOW has come */
-  bool grant_is_ahead;    /* rn_say_through has acted on a GRANT that is still in the ring */
   _Atomic bool finished;  /* read by all */
   _Atomic bool cancelled; /* read by all */
 
@@ -184,7 +182,8 @@ struct rn_lcore {
   struct rn_list waiting; /* calls whose messages found no room */
   struct rn_list offered; /* calls whose next message waits for RN_DOWN_GRANT */
   bool room_asked;
-  bool expects_grant; /* rn_say_through waits a little for it */
+  bool expects_grant;      /* rn_say_through waits a little for it */
+  struct rn_ring_rx ahead; /* a copy of `down`, as far as rn_say_through has looked for grants */
   uint32_t known_count, bucket_count;
   struct rpcnet_call **table; /* first_table, until that is too small */
   struct rpcnet_call *first_table[RN_LINK_BUCKETS];
@@ -324,10 +323,8 @@ void rn_say(struct rpcnet_call *c, uint16_t type, uint64_t value, const void *da
             bool lasts);
 /* The lcore has read its ring: sends the messages that wait. */
 void rn_say_waiting(struct rn_link *l, struct rn_lcore *lc);
-/* Handles RN_DOWN_GRANT. */
-void rn_say_granted(struct rpcnet_call *c);
-/* Handles RN_DOWN_PART. */
-void rn_say_part(struct rpcnet_call *c, uint64_t bytes);
+/* Handles the RN_DOWN_GRANT or RN_DOWN_PART that was just read. */
+void rn_say_granted(struct rpcnet_call *c, uint16_t type, uint64_t bytes);
 /* Call this when a call with waiting messages is finished: the node may free its place. */
 void rn_say_finished(struct rpcnet_call *c);
 /* Handles RN_DOWN_CANCEL: of the call's waiting messages, only its end is still sent. */

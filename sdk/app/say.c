@@ -14,11 +14,10 @@
 #define SLOTS_NEEDED 2u
 
 /* rn_say_through waits in naps, each of about 100 us with the kernel's slack. */
-#define NAP_NS           50000
-#define NAPS_FOR_GRANT   100u
-#define NAPS_FOR_ROOM    1000u
-#define NAPS_MAX         10000u
-#define OFFERS_LOOKED_AT 32u
+#define NAP_NS         50000
+#define NAPS_FOR_GRANT 100u
+#define NAPS_FOR_ROOM  1000u
+#define NAPS_MAX       10000u
 
 static bool push(struct rn_lcore *lc, uint16_t type, const struct rn_attach_head *head,
                  const void *data, uint32_t len) {
@@ -204,28 +203,20 @@ void rn_say_cancelled(struct rpcnet_call *c) {
 
 /* --- offers --- */
 
-static void grant(struct rpcnet_call *c) {
-  c->was_granted = true;
-  c->out->offered = false;
-  line_up(c);
-}
-
-void rn_say_granted(struct rpcnet_call *c) {
-  if (c->grant_is_ahead) {
-    c->grant_is_ahead = false;
-  } else if (c->out != NULL && c->out->offered) {
-    grant(c);
-    (void)say_more(c->link, c->lcore);
-  }
-}
-
-void rn_say_part(struct rpcnet_call *c, uint64_t bytes) {
+/* Lets c send what a GRANT or a PART allows. */
+static void grant(struct rpcnet_call *c, uint16_t type, uint64_t bytes) {
   struct rn_out *o = c->out;
-  if (o == NULL || !o->offered || bytes >= o->len - o->at)
+  if (o == NULL || !o->offered || (type == RN_DOWN_PART && bytes >= o->len - o->at))
     return;
-  o->part = (uint32_t)bytes;
+  o->part = type == RN_DOWN_PART ? (uint32_t)bytes : 0;
   o->offered = false;
   line_up(c);
+}
+
+void rn_say_granted(struct rpcnet_call *c, uint16_t type, uint64_t bytes) {
+  if (c->lcore->down.tail <= c->lcore->ahead.tail) /* look_for_grants has acted on it */
+    return;
+  grant(c, type, bytes);
   (void)say_more(c->link, c->lcore);
 }
 
@@ -239,24 +230,27 @@ void rn_say_finished(struct rpcnet_call *c) {
 
 /* --- before a handler blocks --- */
 
-/* Acts on grants that lie behind other calls in the ring. Only a call's first grant is certain: the
- * ring may still hold an earlier one. */
-static void look_for_grants(struct rn_lcore *lc, bool oldest) {
-  struct rn_list *n = oldest ? lc->offered.next : lc->offered.prev;
-  for (uint32_t i = 0; i < OFFERS_LOOKED_AT && n != &lc->offered; i++) {
-    struct rpcnet_call *c = RN_LIST_ENTRY(n, struct rpcnet_call, waiting);
-    n = oldest ? n->next : n->prev;
-    if (!c->was_granted && rn_ring_holds(&lc->down, RN_DOWN_GRANT, c->number)) {
-      c->grant_is_ahead = true;
-      grant(c);
-    }
+/* Acts on the grants that lie behind other calls in the ring, once on each. */
+static void look_for_grants(struct rn_lcore *lc) {
+  struct rn_ring_msg msg;
+  struct rn_attach_head head;
+  const uint8_t *payload;
+  if (lc->ahead.tail <= lc->down.tail)
+    lc->ahead = lc->down;
+  while (!rn_list_empty(&lc->offered) && rn_ring_look(&lc->ahead, &msg, &payload) == RN_OK) {
+    if ((msg.type != RN_DOWN_GRANT && msg.type != RN_DOWN_PART) || msg.len < sizeof(head))
+      continue;
+    memcpy(&head, payload, sizeof(head));
+    struct rpcnet_call *c = rn_call_find(lc, head.call);
+    if (c != NULL)
+      grant(c, msg.type, head.value);
   }
 }
 
 static bool say_through(struct rn_link *l, struct rn_lcore *lc) {
   for (uint32_t naps = 0, in_vain = 0; naps < NAPS_MAX && in_vain < NAPS_FOR_ROOM; naps++) {
     pthread_mutex_lock(&l->lock);
-    look_for_grants(lc, naps % 2 == 0);
+    look_for_grants(lc);
     in_vain = !rn_list_empty(&lc->waiting) && say_more(l, lc) ? 0 : in_vain + 1;
     lc->expects_grant |= in_vain == 0; /* the end of one answer brings the grant of the next */
     if (in_vain > NAPS_FOR_GRANT || rn_list_empty(&lc->offered))

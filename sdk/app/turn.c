@@ -351,10 +351,8 @@ static void verdict_down(struct rpcnet_call *c, uint16_t type, uint64_t value) {
   pthread_mutex_lock(&c->link->lock);
   if (type == RN_DOWN_CANCEL)
     rn_say_cancelled(c);
-  else if (type == RN_DOWN_PART)
-    rn_say_part(c, value);
   else
-    rn_say_granted(c);
+    rn_say_granted(c, type, value);
   pthread_mutex_unlock(&c->link->lock);
 }
 
