@@ -175,6 +175,28 @@ TEST_WITH(a_stream_ends_with_code_text_and_all_metadata, begin, end) {
   expect(last, RPCNET_CODE_ABORTED, "conflict");
 }
 
+TEST_WITH(metadata_goes_ahead_once_and_later_entries_go_with_the_end, begin, end) {
+  struct rpcnet_stream *s = rpcnet_stream_open_with(cl, "held", NULL, NULL, NULL);
+  await(&arrived);
+  rpcnet_call_add_metadata(kept, "head", "1", 1);
+  assert_null(rpcnet_stream_metadata(s, 0));
+  assert_int_equal(rpcnet_call_send_metadata(kept), RPCNET_OK);
+  struct rpcnet_answer *ahead = rpcnet_stream_metadata(s, LONG_MS);
+  assert_string_equal(rpcnet_answer_metadata(ahead, "head", NULL), "1");
+  rpcnet_call_add_metadata(kept, "tail", "2", 1);
+  assert_int_equal(rpcnet_call_send_metadata(kept), RPCNET_OK);
+  rpcnet_call_send(kept, "item", 4);
+  rpcnet_call_give_back(kept, 1, "gone");
+  struct rpcnet_answer *item = rpcnet_stream_next(s, LONG_MS);
+  struct rpcnet_answer *last = rpcnet_stream_next(s, LONG_MS);
+  assert_null(rpcnet_stream_metadata(s, LONG_MS));
+  rpcnet_stream_close(s);
+  assert_true(item->metadata_count == 1 && last->metadata_count == 2);
+  expect(ahead, RPCNET_CODE_OK, "");
+  expect(item, RPCNET_CODE_OK, "item");
+  expect(last, RPCNET_CODE_UNAVAILABLE, "gone");
+}
+
 TEST_WITH(a_derived_call_has_the_trace_of_its_parent, begin, end) {
   const struct rpcnet_call_options o = full_options();
   expect(rpcnet_client_call_with(cl, "relay", "describe", 9, &o), RPCNET_CODE_OK,

@@ -201,6 +201,28 @@ TEST_WITH(a_drain_gives_back_what_has_not_begun, begin_case, teardown) {
   assert_int_equal(rpcnet_app_process(fix->app, 0), RPCNET_CLOSED);
 }
 
+TEST_WITH(a_paused_method_keeps_its_calls_and_stays_paused_at_a_new_node, begin_case, teardown) {
+  rpcnet_app_unary(fix->app, "job", hold);
+  rpcnet_app_unary(fix->app, "echo", rpcnet_call_reply);
+  call(1, "job");
+  for (int i = 1; i <= 3; i++) {
+    assert_int_equal(rpcnet_app_pause(fix->app, "job", i % 2), RPCNET_OK);
+    assert_int_equal(node_method(fix->node, "job") < 0, i % 2);
+  }
+  rpcnet_call_give_back(held[0], 0, "away");
+  assert_int_equal(expect(RN_UP_GIVE_BACK, 1), 4);
+  node_restart(fix->node, false);
+  for (int i = 0;
+       i < 30000 && (node_attachments(fix->node) < 2 || node_method(fix->node, "echo") < 0); i++) {
+    turn();
+    usleep(1000);
+  }
+  assert_true(node_method(fix->node, "echo") >= 0 && node_method(fix->node, "job") < 0);
+  assert_int_equal(rpcnet_app_pause(fix->app, "job", 0), RPCNET_OK);
+  assert_true(node_method(fix->node, "job") >= 0);
+  assert_int_equal(rpcnet_app_pause(fix->app, "other", 1), RPCNET_ERROR);
+}
+
 /* ---- long answers ---- */
 
 static void answers_long(struct rpcnet_call *c, const void *params, size_t len) {
@@ -276,6 +298,32 @@ TEST_WITH(a_granted_answer_goes_before_the_next_job, begin_case, teardown) {
   send_call(RN_DOWN_CALL_WITH, 2, "next", 0);
   say(RN_DOWN_GRANT, 1, "");
   expect(RN_UP_REPLY, 2);
+  assert_int_equal(expect(RN_UP_MORE, 1), LONG_BYTES);
+}
+
+static void blocks_and_sends_long(struct rpcnet_call *c) {
+  usleep(30000);
+  sends_long(c);
+}
+
+TEST_WITH(a_granted_part_goes_before_the_next_job_and_only_once, begin_case, teardown) {
+  const struct rpcnet_stream_events events = { RPCNET_SIZE(events), .open = blocks_and_sends_long };
+  const struct rn_attach_head part = { .call = 1, .value = 1000 };
+  node_annex(fix->node)->unasked_bytes[0] = LONG_BYTES - 1;
+  rpcnet_app_stream(fix->app, "items", &events);
+  rpcnet_app_unary(fix->app, "next", sees_answer_under_way);
+  send_call(RN_DOWN_OPEN_WITH, 1, "items", 0);
+  expect(RN_UP_OFFER, 1);
+  expect(RN_UP_FINISHED, 1);
+  send_call(RN_DOWN_CALL_WITH, 2, "next", 0);
+  assert_true(node_say(fix->node, 0, RN_DOWN_PART, &part, "", 0));
+  assert_int_equal(rpcnet_app_process(fix->app, 1), 1);
+  expect(RN_UP_REPLY, 2);
+  node_sleep(fix->node, 0);
+  (void)node_rings(fix->node, 0);
+  turn();
+  assert_int_equal(node_rings(fix->node, 0), 0); /* it has sent nothing more */
+  say(RN_DOWN_GRANT, 1, "");
   assert_int_equal(expect(RN_UP_MORE, 1), LONG_BYTES);
 }
 

@@ -9,7 +9,7 @@ static struct rn_attach_head call; /* the last one that came down */
 static struct heard {
   int done;
   uint8_t code;
-  bool not_run;
+  bool not_run, may_resend;
   size_t entries, details_bytes;
 } heard;
 
@@ -38,6 +38,7 @@ static void hear_answer(void *user, struct rn_rpc_client_call *c, const struct r
   heard = (struct heard){ .done = heard.done + 1,
                           .code = st.code,
                           .not_run = (st.has & RN_HAS(NOT_RUN)) != 0,
+                          .may_resend = (st.has & RN_HAS(NO_ROOM)) != 0,
                           .details_bytes = st.details_bytes };
   (void)rn_metadata_list_bytes(st.fields, &heard.entries);
 }
@@ -121,6 +122,39 @@ TEST_WITH(a_repeated_call_loses_the_metadata_of_its_first_try, begin_with_blocks
   assert_true(heard.done == 1 && heard.code == RPCNET_CODE_OK && heard.entries == 0);
 }
 
+TEST_WITH(a_caller_learns_whether_a_call_that_was_given_back_has_run, begin_with_blocks, stop) {
+  static const uint64_t flags[] = { RN_ATTACH_MAY_HAVE_RUN, 0, RN_ATTACH_STOPPING };
+  attach_deaf(0);
+  for (size_t i = 0; i < 3; i++) {
+    ask_with("app.echo", 1000, 5);
+    expect_call();
+    say(RN_UP_GIVE_BACK, flags[i], "gone", 4);
+    assert_true(heard.done == 1 && heard.code == RPCNET_CODE_UNAVAILABLE);
+    assert_int_equal(heard.not_run, i > 0);
+    assert_int_equal(heard.may_resend, i == 2);
+  }
+}
+
+TEST_WITH(a_kept_call_that_is_given_back_has_three_attempts_or_moves, begin_with_blocks, stop) {
+  attach_deaf(0);
+  serve_method(0, 9, RN_ATTACH_UNARY, "app.again", true, RN_OK);
+  ask_with("app.again", 1000, 5);
+  for (int i = 0; i < 3; i++) {
+    assert_int_equal(expect_call(), 5);
+    say(RN_UP_GIVE_BACK, RN_ATTACH_MAY_HAVE_RUN, "gone", 4);
+  }
+  assert_true(heard.done == 1 && heard.code == RPCNET_CODE_UNAVAILABLE && !heard.not_run);
+  ask_with("app.again", 1000, 5);
+  expect_call();
+  say(RN_UP_GIVE_BACK, RN_ATTACH_STOPPING, "gone", 4);
+  attach_deaf(1);
+  serve_method(1, 9, RN_ATTACH_UNARY, "app.again", true, RN_OK);
+  turns(10);
+  assert_int_equal(expect_call(), 5);
+  say(RN_UP_REPLY, 0, "", 0);
+  assert_true(heard.done == 1 && heard.code == RPCNET_CODE_OK);
+}
+
 TEST_WITH(an_application_of_version_1_gets_the_time_but_no_context, begin_with_blocks, stop) {
   next_version = 1;
   app = attach_app(0);
@@ -151,6 +185,8 @@ TEST_WITH(bad_metadata_or_details_end_the_attachment, begin_with_blocks, stop) {
     { RN_UP_METADATA, 4, 0, "\x05\x02\x01\n" },
     { RN_UP_METADATA, 3, 0, "\x05\x09\x01" },
     { RN_UP_METADATA, sizeof(many), 0, many },
+    { RN_UP_AHEAD, 0, 0, "" }, /* of a unary call */
+    { RN_UP_GIVE_BACK, 1001, 0, many },
     { RN_UP_ERROR, 4, RN_ATTACH_FAILURE(1, 5), "text" },
     { RN_UP_ERROR, 1001, RN_ATTACH_FAILURE(1, 1001), many },
     { RN_UP_ERROR, 1002, RN_ATTACH_FAILURE(1, 1), many },

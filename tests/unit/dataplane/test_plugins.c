@@ -240,6 +240,39 @@ static void only_a_plugin_that_expects_empty_items_gets_them(void **state) {
   assert_int_equal(stats().in_flight + stats().misuse, 0);
 }
 
+static void send_metadata_twice(struct rpcnet_call *c) {
+  assert_int_equal(rpcnet_call_add_metadata(c, "k", "v", 1), RPCNET_OK);
+  assert_int_equal(rpcnet_call_send_metadata(c), RPCNET_OK);
+  assert_int_equal(rpcnet_call_send_metadata(c), RPCNET_OK);
+}
+
+static uint32_t head_has;
+
+static void note_head(void *user, const struct rn_status *status) {
+  (void)user;
+  head_has = status->has;
+}
+
+static void metadata_goes_ahead_of_the_items(void **state) {
+  static const struct rn_rpc_stream_events events = { .item = count_empty,
+                                                      .done = on_code,
+                                                      .head = note_head };
+  static const struct rn_context x = { .has = RN_HAS(BARE_ITEMS) };
+  static struct outcome o;
+  struct rn_rpc_client_call *c;
+  (void)state;
+  action = send_metadata_twice;
+  assert_int_equal(rn_rpc_client_stream_with(w->rpc_client, w->client.conn, "Inference.generate",
+                                             &x, 0, &events, &o, &c),
+                   RN_OK);
+  run_ms(10);
+  assert_int_equal(head_has, RN_HAS(AHEAD) | RN_HAS(METADATA) | RN_HAS(BARE_ITEMS));
+  assert_int_equal(rn_rpc_client_send(c, "", 0), RN_OK);
+  assert_int_equal(rn_rpc_client_send_end(c), RN_OK);
+  run_ms(10);
+  assert_true(o.done == 1 && o.items == 1 && o.err == RPCNET_CODE_OK);
+}
+
 static int add_echo(struct rpcnet_app *app) { return rpcnet_app_unary(app, "echo", run_action); }
 
 static void without_examples_a_plugin_may_have_their_names(void **state) {
@@ -443,6 +476,7 @@ int main(void) {
     CASE(a_failed_setup_says_why_and_leaves_no_method),
     CASE(access_rules_hold_for_a_plugin),
     CASE(a_plugin_replaces_the_built_in_inference),
+    cmocka_unit_test_setup_teardown(metadata_goes_ahead_of_the_items, begin_with_blocks, stop),
     cmocka_unit_test_setup_teardown(only_a_plugin_that_expects_empty_items_gets_them,
                                     begin_with_blocks, stop),
     CASE(without_examples_a_plugin_may_have_their_names),
