@@ -104,6 +104,10 @@ class Stream:
     def next(self):
         return taken(lib.rpcnet_stream_next(self.handle, WAIT_MS))
 
+    def metadata(self):
+        lib.rpcnet_stream_metadata.restype = C.POINTER(RawAnswer)  # a released library lacks it
+        return taken(lib.rpcnet_stream_metadata(self.handle, WAIT_MS))
+
     def rest(self, *items):
         """Sends these items and the end. Returns the bytes of the items that come, and the last answer."""
         for item in items:

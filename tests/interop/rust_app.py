@@ -99,6 +99,9 @@ def context(rig):
         same((address, trace, answer.metadata), (rig.place.ip4, [TRACE, "k=v"], {"seen": b"a\0b"}))
         with rig.client.stream("as_told", metadata={"token": b"t"}) as stream:
             same(stream.rest(b"token")[0], [b"t"])
+        with rig.client.stream("greets") as stream:
+            same((stream.metadata().metadata, stream.metadata(), stream.rest(b"hi")[0]), ({"session": b"7"}, None, [b"hi"]))
+        same(rig.client.call("sum", b"[1,2]", metadata={"content-type": b"application/json"}).code, "UNIMPLEMENTED")
 
 
 def panics(rig):

@@ -61,6 +61,16 @@ pub fn current() -> Option<Arc<Call>> {
     CURRENT.try_with(Arc::clone).ok().or_else(quick::running)
 }
 
+/// Whether the request of the running handler is JSON that the gateway has not converted.
+pub fn is_json() -> bool {
+    // SAFETY: the call is valid, and a value has a NUL behind it.
+    let ask = |c| unsafe {
+        let value = sys::rpcnet_call_metadata(c, c"content-type".as_ptr(), std::ptr::null_mut());
+        !value.is_null() && CStr::from_ptr(value).to_bytes().windows(4).any(|part| part.eq_ignore_ascii_case(b"json"))
+    };
+    quick::bare().map(ask).or_else(|| current()?.with(ask)).unwrap_or(false)
+}
+
 unsafe fn string(text: *const c_char) -> String {
     CStr::from_ptr(text).to_string_lossy().into()
 }

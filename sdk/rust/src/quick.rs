@@ -69,6 +69,11 @@ pub fn running() -> Option<Arc<Call>> {
     RUNNING.try_with(share).ok()?
 }
 
+/// As `running`, without the cost of sharing the call. The call is valid until its handler returns.
+pub fn bare() -> Option<*mut sys::Call> {
+    RUNNING.with_borrow(|running| if let Running::Bare(c, _) = running { Some(*c) } else { None })
+}
+
 /// Polls the handler once, and finishes the call if that gives an answer. Otherwise it returns the rest, for a task.
 ///
 /// # Safety

@@ -1,8 +1,9 @@
 //! The server and its settings.
 
+use crate::context::is_json;
 use crate::driver::{self, Ended, Order, Remote};
 use crate::handler::{Handler, Handlers, Unary};
-use crate::RpcError;
+use crate::{Code, RpcError};
 use futures_core::Stream;
 use serde::{de::DeserializeOwned, Serialize};
 use std::collections::BTreeSet;
@@ -179,7 +180,7 @@ impl RpcServer {
         self.add(method, Handler::Idempotent(boxed(handler))).await;
     }
 
-    /// As `register`, with a request and a response in bincode.
+    /// As `register`, with a request and a response in bincode. JSON from the gateway is refused.
     pub async fn register_typed<Req, Resp, F, Fut>(&self, method: &str, handler: F)
     where
         Req: DeserializeOwned + Send + 'static,
@@ -188,7 +189,10 @@ impl RpcServer {
         Fut: Future<Output = Result<Resp, RpcError>> + Send + 'static,
     {
         self.register(method, move |params| {
-            let response = bincode::deserialize(&params).map(&handler);
+            let response = match is_json() {
+                true => Err(RpcError::new(Code::Unimplemented, "Unsupported media type: the method takes bincode")),
+                false => bincode::deserialize(&params).map(&handler).map_err(RpcError::from),
+            };
             async move { Ok(bincode::serialize(&response?.await?)?) }
         })
         .await;

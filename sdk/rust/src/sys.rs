@@ -72,6 +72,7 @@ extern "C" {
     pub fn rpcnet_call_left_ns(c: *const Call) -> u64;
     pub fn rpcnet_call_caller_address(c: *mut Call) -> *const c_char;
     pub fn rpcnet_call_caller_name(c: *mut Call, idx: usize) -> *const c_char;
+    pub fn rpcnet_call_metadata(c: *mut Call, key: *const c_char, len: *mut usize) -> *const c_char;
     pub fn rpcnet_call_all_metadata(c: *mut Call, count: *mut usize) -> *const Metadata;
     pub fn rpcnet_call_trace(c: *mut Call) -> *const crate::Trace;
     pub fn rpcnet_call_trace_state(c: *mut Call) -> *const c_char;

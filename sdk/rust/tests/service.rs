@@ -165,6 +165,12 @@ async fn main() -> Result<(), RpcError> {
     server.register("typed_error", |_| async { Err(RpcError::typed(Code::NotFound, &Some(7u8))) }).await;
     server.register_typed("sum", |(a, b): (u8, u8)| async move { Ok(u16::from(a) + u16::from(b)) }).await;
     server.register_streaming("as_told", |items| async move { items.map(as_told) }).await;
+    let greets = |items| async {
+        context().unwrap().add_metadata("session", "7").unwrap();
+        context().unwrap().send_metadata();
+        StreamExt::map(items, as_told)
+    };
+    server.register_streaming("greets", greets).await;
     let last_fails = |_| async { stream::iter([&b"error"[..], b"one", b"error"]).map(|item| as_told(item.into())) };
     server.register_streaming("last_fails", last_fails).await;
     let endless = |_| async {
