@@ -337,6 +337,13 @@ static PyObject *call_metadata(PyObject *object, PyObject *unused) {
   return c != NULL ? rn_py_metadata(entries, count) : NULL;
 }
 
+static PyObject *call_is_json(PyObject *object, PyObject *unused) {
+  struct rpcnet_call *c = handle_of(object);
+  const char *type = c != NULL ? rpcnet_call_metadata(c, "content-type", NULL) : NULL;
+  (void)unused;
+  return PyBool_FromLong(type != NULL && strcasestr(type, "json") != NULL);
+}
+
 static PyObject *call_trace(PyObject *object, PyObject *unused) {
   struct rpcnet_call *c = open_handle(object);
   char text[RPCNET_TRACE_TEXT_BYTES];
@@ -372,6 +379,7 @@ static PyMethodDef call_methods[] = {
   RN_PY_BARE("_method", call_method),
   RN_PY_BARE("_caller", call_caller),
   RN_PY_BARE("_metadata", call_metadata),
+  RN_PY_BARE("_is_json", call_is_json),
   RN_PY_BARE("_trace", call_trace),
   RN_PY_BARE("_left_ns", call_left_ns),
   RN_PY_BARE("_is_cancelled", call_is_cancelled),

@@ -11,7 +11,7 @@ import math
 import os
 import signal
 import sys
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any, Self, TypeVar, overload
 
 from rpcnet import _native, errors, options, signals
@@ -23,10 +23,13 @@ from rpcnet.processes import Supervisor, end_with
 from rpcnet.typed import TypedServer
 
 F = TypeVar("F", bound=Callable[..., Any])
+_Health = Callable[[list[str]], Awaitable[set[str]]]  # returns those of the methods that should get no calls
 
 # enum event of sdk/python/native/service.c
 _REQUEST, _OPEN, _ITEM, _END, _WRITABLE, _CANCEL = range(6)
 _RETRY_S = 0.1
+_HEALTH_POLL_S = 0.5
+_FIRST_HEALTH_S = 5.0  # a check may wait for something that happens only after the start
 _THREADS_POLL_S = 0.005
 _CLEAN_UP_S = 1.0  # for tasks that were cancelled at the end
 
@@ -45,7 +48,9 @@ os.register_at_fork(after_in_child=_after_fork)
 class _Attachment:
     """A service while it is attached to the node. It belongs to one event loop."""
 
-    def __init__(self, app: _native.App, events: list[Any], handlers: dict[str, Served]) -> None:
+    def __init__(self, app: _native.App, events: list[Any], handlers: dict[str, Served], unannounced: set[str]) -> None:
+        self._unannounced = unannounced  # methods that have been unhealthy since the start
+        self._follower: asyncio.Task[None] | None = None
         self.app, self._events, self._handlers = app, events, handlers
         self._pools: dict[Places, Pool] = {}
         self.loop, self._fd, self._trouble = asyncio.get_running_loop(), app.fd(), ""
@@ -102,6 +107,27 @@ class _Attachment:
         task.add_done_callback(over)
         task.cancel()
 
+    def follow(self, health: _Health) -> None:
+        self._follower = self.loop.create_task(self._follow(health))
+
+    async def _follow(self, health: _Health) -> None:
+        paused = set(self._unannounced)
+        while True:
+            await asyncio.sleep(_HEALTH_POLL_S)
+            before, paused = paused, await health(list(self._handlers))
+            for name in before ^ paused:
+                try:
+                    self._pause(name, name in paused)
+                except errors.Error as error:
+                    log.error("%s", error)
+
+    def _pause(self, name: str, is_paused: bool) -> None:
+        if name in self._unannounced:
+            self._unannounced.remove(name)
+            Service._announce(self.app, self._handlers[name])
+        elif not self.app.pause(name, is_paused):
+            raise errors.FailedPrecondition(self.app.error())
+
     async def _handlers_end(self) -> None:
         """If the node is gone, its calls are over at once, but their threads still have to clean up."""
         await self._drained.wait()
@@ -118,6 +144,8 @@ class _Attachment:
     async def close(self, drain_s: float, setting: str | None) -> bool:
         """Returns whether all calls were finished in time."""
         self.app.stop()
+        if self._follower is not None:
+            self._follower.cancel()
         try:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(None) as self._timeout:
@@ -168,6 +196,7 @@ class Service:
         self._handlers: dict[str, Served] = {}
         self._hooks: collections.deque[Callable[[], object]] = collections.deque()  # those of on_start that have not run
         self._attachment: _Attachment | None = None
+        self._health: _Health | None = None
         self._stopped = asyncio.Event()
         for server in servers:
             self.add(server)
@@ -181,6 +210,17 @@ class Service:
         if self._attachment is not None:
             self._announce(self._attachment.app, handler)
         self._handlers[handler.name] = handler
+
+    def _follow(self, health: _Health) -> None:
+        self._health = health
+        if self._attachment is not None:
+            self._attachment.follow(health)
+
+    async def _unhealthy(self) -> set[str]:
+        if self._health is not None:
+            with contextlib.suppress(TimeoutError):
+                return await asyncio.wait_for(self._health(list(self._handlers)), _FIRST_HEALTH_S)
+        return set()
 
     @staticmethod
     def _announce(app: _native.App, handler: Served) -> None:
@@ -289,7 +329,7 @@ class Service:
         if self._attachment is not None:
             raise RuntimeError("the service runs already")
         await self._run_hooks()
-        loop = asyncio.get_running_loop()
+        loop, unhealthy = asyncio.get_running_loop(), await self._unhealthy()
         until_s = loop.time() + (self._wait_s or options.seconds_of_variable("RPCNET_APP_WAIT_MS"))
         events: list[Any] = []
         drain_ms = int(min(max(self._drain_s, 0), 86400) * 1000)
@@ -301,12 +341,15 @@ class Service:
             await asyncio.sleep(_RETRY_S)
         try:
             for handler in self._handlers.values():
-                self._announce(app, handler)
+                if handler.name not in unhealthy:
+                    self._announce(app, handler)
         except BaseException:
             app.close()
             raise
         self._stopped = asyncio.Event()
-        self._attachment = _Attachment(app, events, self._handlers)
+        self._attachment = _Attachment(app, events, self._handlers, unhealthy)
+        if self._health is not None:
+            self._attachment.follow(self._health)
 
     async def close(self) -> bool:
         """Takes no new calls, waits for those in progress, and leaves the node. False: some were cancelled after `drain` seconds."""

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import asyncio
+import copy
 import functools
 import inspect
 import os
@@ -18,6 +19,7 @@ import grpc.aio
 from rpcnet.call import Call, log
 from rpcnet.errors import Code
 from rpcnet.grpc.context import AsyncContext, AsyncRequests, Context, Requests
+from rpcnet.grpc.json_codec import codec_for
 from rpcnet.handlers import Served
 from rpcnet.processes import end_child
 
@@ -42,6 +44,12 @@ class Behaviour:
         # The health service of grpcio does this: the function returns at once, and gets a callback for its responses.
         self.is_detached = self.gives_stream and not self.is_async and bool(getattr(self.function, "experimental_non_blocking", False))
 
+    @functools.cached_property
+    def _for_json(self) -> Behaviour:
+        other = copy.copy(self)
+        other.deserialize, other.serialize = codec_for(self.path, self.deserialize, self.serialize)
+        return other
+
     def _no_request(self) -> str:
         return f'"{self.path}" requires exactly one request message.'
 
@@ -53,7 +61,7 @@ class Behaviour:
 
     def run(self, call: Call, data: bytes | None, loop: asyncio.AbstractEventLoop | None = None) -> None:
         """data is None for a streaming call. A detached function needs the service's loop."""
-        context, doing = Context(self, call, data), "calling application"
+        context, doing = Context(self._for_json if call._is_json() else self, call, data), "calling application"
         try:
             if (request := Requests(context) if self.takes_stream else context._read()) is None:
                 context._fail(Code.UNIMPLEMENTED, self._no_request())
@@ -103,7 +111,7 @@ class Behaviour:
     # ---- in a task ----
 
     async def run_async(self, call: Call, data: bytes | None) -> None:
-        context = AsyncContext(self, call, data)
+        context = AsyncContext(self._for_json if call._is_json() else self, call, data)
         try:
             if self.takes_stream:
                 request = AsyncRequests(context)

@@ -21,6 +21,7 @@ from rpcnet import errors
 from rpcnet.call import Call, Items, log
 from rpcnet.errors import Code
 from rpcnet.grpc import metadata
+from rpcnet.grpc.json_codec import Refusal
 from rpcnet.handlers import _fail
 
 if TYPE_CHECKING:
@@ -34,11 +35,6 @@ _NO_DEADLINE_S = float(2**63 - 1)  # about what grpcio's server says
 @functools.cache
 def _warn_once(path: str, text: str) -> None:
     log.warning("%s: %s", path, text)
-
-
-def refuse_compression(compression: Any) -> None:
-    if compression not in (None, grpc.Compression.NoCompression):
-        raise NotImplementedError(f"rpcnet.grpc lacks the compression of responses: {compression!r}")
 
 
 class _Base:
@@ -106,7 +102,8 @@ class _Base:
         return self._trailing
 
     def set_compression(self, compression: grpc.Compression) -> None:
-        refuse_compression(compression)
+        if compression:
+            _warn_once(self._behaviour.path, "rpcnet.grpc ignores set_compression: it compresses no response")
 
     def disable_next_message_compression(self) -> None:
         """No message is compressed."""
@@ -274,6 +271,10 @@ class Context(_Base, grpc.ServicerContext):
             return data
         try:
             request = deserialize(data)
+        except Refusal as why:
+            self._is_aborted = True
+            self._end_early(why.code, str(why))
+            raise grpc.RpcError() from None
         except Exception:
             log.exception("%s: a request cannot be decoded", self._behaviour.path)
             request = None
@@ -372,7 +373,12 @@ class AsyncContext(_Base, grpc.aio.ServicerContext):
 
     def _decoded(self, data: bytes | None) -> Any:
         deserialize = self._behaviour.deserialize
-        return grpc.aio.EOF if data is None else data if deserialize is None else deserialize(data)
+        try:
+            return grpc.aio.EOF if data is None else data if deserialize is None else deserialize(data)
+        except Refusal as why:
+            self._abort = grpc.aio.AbortError(str(why))
+            self._end_early(why.code, str(why))
+            raise self._abort from None
 
     def _encoded(self, response: Any) -> bytes:
         response = response.encode() if isinstance(response, str) else response

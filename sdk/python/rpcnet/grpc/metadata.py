@@ -14,7 +14,9 @@ IDENTITY_KEY = "x509_subject_alternative_name"
 _STATUS_DETAILS = "grpc-status-details-bin"
 _KEY = re.compile(r"[a-z0-9_.-]+")
 # What the gateway leaves out of an answer: rn_http_is_reserved of lib/http/request.c, and may_send of lib/http/response.c.
-_RESERVED = re.compile(r"(grpc|connect|proxy|access-control)-.*|te|accept-encoding|connection|content-(length|type|encoding)|expect|host|keep-alive"
+_RESERVED = re.compile(r"grpc-(?!(retry-pushback-ms|previous-rpc-attempts|trace-bin|tags-bin)$).*|access-control-.*"
+                       r"|proxy-(authenticate|authentication-info|authorization|connection)|connect-((accept|content)-encoding|protocol-version|timeout-ms)"
+                       r"|te|accept-encoding|connection|content-(length|type|encoding)|expect|host|keep-alive"
                        r"|http2-settings|trailer|transfer-encoding|upgrade|alt-svc|clear-site-data|strict-transport-security|vary")
 _TEXT = re.compile(rb"[ -~]*")
 _NOT_KNOWN = frozenset(("security_level", "ssl_session_reused", "transport_security_type", "x509_common_name", "x509_pem_cert", "x509_pem_cert_chain",

@@ -19,7 +19,7 @@ import grpc
 
 from rpcnet.call import Call, Items, log
 from rpcnet.errors import Code
-from rpcnet.grpc import metadata
+from rpcnet.grpc import health, metadata
 from rpcnet.grpc.behaviour import Behaviour
 from rpcnet.handlers import Served, _fail
 from rpcnet.places import Places
@@ -188,3 +188,5 @@ def add(service: Service, handlers: Handlers, interceptors: Sequence[Any] = (), 
         if (executor := getattr(method.behaviour.function, "experimental_thread_pool", None)) is not None:
             places = method._spare_threads = _places_of_executors.setdefault(executor, Places(workers_of(executor)))
         service._add(method, None if method.behaviour.is_detached else places)  # a subscription would keep its place for ever
+        if path == health.CHECK:
+            service._follow(health.Health(method.behaviour).paused)

@@ -15,14 +15,14 @@ import signal
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, NoReturn, TypedDict, Unpack
+from typing import Any, TypedDict, Unpack
 
 import grpc
 import grpc.aio
 
 from rpcnet import signals
-from rpcnet.grpc import methods
-from rpcnet.grpc.context import refuse_compression
+from rpcnet.call import log
+from rpcnet.grpc import credentials, methods
 from rpcnet.links import in_thread
 from rpcnet.options import Path
 from rpcnet.places import Concurrency
@@ -61,9 +61,7 @@ class _Base:
 
     def __init__(self, executor: Any, handlers: Iterable[Any] | None, interceptors: Sequence[Any] | None, options: Sequence[tuple[str, Any]] | None,
                  maximum_concurrent_rpcs: int | None, compression: Any, given: ServiceOptions) -> None:
-        if options:
-            raise NotImplementedError(f"rpcnet.grpc lacks the option {options[0][0]}: rpcnet-gateway and the node have the connections and their limits")
-        refuse_compression(compression)
+        self._ignored = [f"the option {key}" for key, _ in options or ()] + (["compression"] if compression else [])
         if executor is not None:
             given.setdefault("threads", methods.workers_of(executor))
         given.setdefault("calls", maximum_concurrent_rpcs)
@@ -95,13 +93,24 @@ class _Base:
         else:  # only the thread that has attached may use the library
             asyncio.run_coroutine_threadsafe(add(), self._attachment.loop).result()
 
-    def add_insecure_port(self, address: str) -> NoReturn:
-        raise NotImplementedError(f"rpcnet.grpc lacks add_insecure_port: remove the call, and run rpcnet-gateway --listen {address}")
+    def add_insecure_port(self, address: str) -> int:
+        """Opens no port. Returns the number in the address, or 1 if it has none, as grpcio does for a Unix socket."""
+        self._ignored.append(f"the port {address}")
+        port = address.rpartition(":")[2]
+        return int(port) if port.isdecimal() else 1
 
-    def add_secure_port(self, address: str, server_credentials: object) -> NoReturn:
-        raise NotImplementedError(f"rpcnet.grpc lacks add_secure_port: remove the call, and run rpcnet-gateway --listen {address} with --tls-cert and --tls-key")
+    def add_secure_port(self, address: str, server_credentials: object) -> int:
+        """The same, unless ignoring the credentials would let other clients in."""
+        if not credentials.admit_anyone(server_credentials):
+            raise NotImplementedError("rpcnet.grpc lacks credentials that demand client certificates, or that are not TLS: remove add_secure_port, "
+                                      f"and run rpcnet-gateway --listen {address} with --tls-cert, --client-ca and --require-client-cert")
+        port = self.add_insecure_port(address)
+        self._ignored[-1] += " with its TLS"
+        return port
 
     async def _attach(self, on_end: Callable[[], object]) -> None:
+        if self._ignored:
+            log.warning("rpcnet.grpc ignores %s: clients connect to rpcnet-gateway, whose options set ports, TLS and limits", ", ".join(self._ignored))
         await self._service.start()
         self._attachment = self._service._attachment
         self._ended.add_done_callback(lambda _: on_end())
