@@ -1,7 +1,8 @@
 """usage: probe.py grpcio|rpcnet STYLE...
 
 One servicer, on a server of grpcio or of rpcnet.grpc. A call's metadata `play` says what it does before its first response,
-and `then` what it does before the second. A style is plain, aio or mixed (`def` in an aio server), and may end with -intercepted.
+and `then` what it does before the second. `before` is for a chat that has read nothing.
+A style is plain, aio or mixed (`def` in an aio server), and may end with -intercepted.
 """
 import asyncio
 import collections
@@ -93,7 +94,7 @@ async def act(context, step, text):
         case "compress":
             context.set_compression(grpc.Compression.Gzip)
         case "reserved":
-            context.set_trailing_metadata((("grpc-retry-pushback-ms", "1"),))
+            context.set_trailing_metadata((("grpc-timeout", "1"),))
         case "many_trailers":
             context.set_trailing_metadata((("x-long", "x" * 7000),))
         case "common_name":
@@ -140,6 +141,7 @@ class Plain(ProbeServicer):
         return now(act(context, "play", text))
 
     def Chat(self, requests, context):
+        now(act(context, "before", ""))
         for number, request in enumerate(requests):
             yield now(act(context, "then" if number else "play", request.text))
 
@@ -174,6 +176,7 @@ class Aio(ProbeServicer):
         return await act(context, "play", text)
 
     async def Chat(self, _, context):
+        await act(context, "before", "")
         step = "play"
         while (request := await context.read()) is not grpc.aio.EOF:
             await context.write(await act(context, step, request.text))

@@ -1,12 +1,17 @@
 """The cases of tests/system/grpc_servicers.py."""
 import asyncio
+import contextlib
+import http.client
 import itertools
+import json
 import re
 import shlex
 import signal
 import sys
 import threading
+import unittest
 from concurrent import futures
+from pathlib import Path
 from types import SimpleNamespace
 
 import grpc
@@ -19,7 +24,7 @@ from python_site import ROOT
 from stage import HERE, KINDS
 
 PLAYS = ("ok", "abort", "abort_silently", "abort_with_status", "abort_suppressed", "set_code", "set_code_none", "set_code_number", "set_code_raise", "raise", "none",
-         "wrong_type", "empty", "large", "metadata", "headers_abort", "context")
+         "wrong_type", "empty", "large", "metadata", "headers_abort", "context", "compress")
 LATE_PLAYS = ("abort", "set_code", "raise", "none", "headers")
 INTERCEPTED_PLAYS = ("ok", "abort", "metadata", "deny", "deny_as_stream", "hide", "replace")
 ECHOED = (("x-a", "1"), ("x-b-bin", b"\0\xff\n"), ("x-a", "2"))
@@ -178,20 +183,14 @@ def what_it_lacks(stage):
             pass
 
     for make in rpcnet.grpc.server, rpcnet.grpc.aio.server:
-        for name, arguments in {"grpc.so_reuseport": {"options": [("grpc.so_reuseport", 1)]}, "Gzip": {"compression": grpc.Compression.Gzip},
-                                "Generic": {"handlers": [Generic()]}}.items():
-            with raises(NotImplementedError, name):
-                make(None, **arguments)
+        with raises(NotImplementedError, "Generic"):
+            make(None, handlers=[Generic()])
         for name, executor in {"initializer": futures.ThreadPoolExecutor(initializer=print), "Executor": Executor()}.items():
             with raises(NotImplementedError, name):
                 make(executor)
-        with raises(NotImplementedError, "add_insecure_port"):
-            make().add_insecure_port("[::]:50051")
-        with raises(NotImplementedError, "add_secure_port"):
-            make().add_secure_port("[::]:50051", None)
     with raises(rpcnet.Unavailable):
         rpcnet.grpc.server(socket=stage.work / "nothing.sock").start()
-    for style, (play, name) in itertools.product(("plain", "aio"), {"compress": "compression", "reserved": "grpc-retry-pushback-ms", "many_trailers": "6,144 bytes",
+    for style, (play, name) in itertools.product(("plain", "aio"), {"reserved": "grpc-timeout", "many_trailers": "6,144 bytes",
                                                                     "common_name": "x509_common_name"}.items()):
         check(name in (got := _ask(stage, style, play)).details and got.code != "OK", f"{style} {play}: {got}")
 
@@ -203,6 +202,106 @@ def without_grpcio(_):
 
 def _handlers(service, **functions):
     return [grpc.method_handlers_generic_handler(service, {name: grpc.unary_unary_rpc_method_handler(function) for name, function in functions.items()})]
+
+
+def ignored_settings(stage):
+    """ports, options and TLS are ignored with one warning, but credentials that demand client certificates raise"""
+    key, cert = (Path(f"{stage.cluster.world.certs}/node.{ending}").read_bytes() for ending in ("key", "crt"))
+    server = rpcnet.grpc.server(None, _handlers("tuned", Echo=lambda request, _: request), options=[("grpc.keepalive_time_ms", 1)],
+                                compression=grpc.Compression.Gzip, socket=stage.socket())
+    same(server.add_insecure_port("[::1]:50051"), 50051)
+    same(server.add_secure_port("localhost:50052", grpc.ssl_server_credentials([(key, cert)], cert)), 50052)
+    changing = grpc.dynamic_ssl_server_credentials(grpc.ssl_server_certificate_configuration([(key, cert)], cert), lambda: None, True)
+    for demanding in grpc.ssl_server_credentials([(key, cert)], cert, True), changing:
+        with raises(NotImplementedError, "client certificates"):
+            server.add_secure_port("localhost:50053", demanding)
+    with unittest.TestCase().assertLogs("rpcnet") as logged:
+        server.start()
+    same(stage.callers["librpcnet directly"].client.call("tuned.Echo", "hi"), b"hi")
+    server.stop(None)
+    [warning] = logged.output
+    check(all(name in warning for name in ("grpc.keepalive_time_ms", "compression", "[::1]:50051", "50052 with its TLS")), warning)
+
+
+def headers_first(stage):
+    """a client that waits for the initial metadata before its first request gets it, even if it is empty"""
+    def requests(accepted):
+        accepted.wait()
+        yield _note("one")
+
+    check(stage.probe, "the servicers run")
+    for way, style, headers in itertools.product(("grpcio directly", "grpcio through the director"), ("plain", "aio"), ((), ECHOED)):
+        accepted = threading.Event()
+        call = stage.callers[way].start(f"/probe.{style}/Chat", KINDS["Chat"], requests(accepted), (("before", "metadata"), *headers))
+        got = tuple(tuple(entry) for entry in call.initial_metadata() if entry[0].startswith("x-"))
+        accepted.set()
+        same((got, list(call), dict(call.trailing_metadata())["x-last"]), (headers, [_note("one")], "b"))
+
+
+def _post(stage, path, body, media="application/json"):
+    with contextlib.closing(http.client.HTTPConnection(stage.gateways[0].addr, timeout=PATIENCE_S)) as connection:
+        connection.request("POST", path, body, {"content-type": media})
+        response = connection.getresponse()
+        return response.status, response.read()
+
+
+def _enveloped(*messages):
+    return b"".join(len(message).to_bytes(5) + message for message in messages)
+
+
+def json_calls(stage):
+    """JSON is converted with the classes of protobuf; other methods get it as it is, or refuse it with 415"""
+    errors, text = stage.probe.log().count("Traceback"), '{"text":"t\u00e9"}'.encode()
+    for style in "plain", "aio", "mixed-intercepted":
+        same(_post(stage, f"/probe.{style}/Unary", text, "application/json; charset=utf-8"), (200, text))
+        for wrong in b'{"txet":"a"}', b'{"text":[]}', b"[]", b"{", b"\xff":
+            status, body = _post(stage, f"/probe.{style}/Unary", wrong)
+            check(status == 400 and b"probe.v1.Note" in body, f"{wrong}: {status} {body}")
+        _, body = _post(stage, f"/probe.{style}/Chat", _enveloped(text, b"{}", b"7"), "application/connect+json")
+        check(body.startswith(_enveloped(text, b"{}")) and b"invalid_argument" in body, body)
+    same(stage.probe.log().count("Traceback"), errors)
+    codecs = {"Bytes": (None, None), "Own": (json.loads, lambda value: json.dumps(value).encode()), "Number": (int, None), "Half": (Note.FromString, None)}
+    server = rpcnet.grpc.server(socket=stage.socket())
+    server.add_registered_method_handlers("codecs", {name: grpc.unary_unary_rpc_method_handler(lambda request, _: request, *pair) for name, pair in codecs.items()})
+    server.start()
+    got = [_post(stage, f"/codecs/{name}", b"{}") for name in codecs]
+    server.stop(None)
+    same((got[:2], got[2][0], got[3][0]), ([(200, b"{}")] * 2, 415, 415))
+
+
+def _takes_calls(stage, name):
+    return any(method["name"] == name for app in stage.worker.ask("apps")["applications"] for method in app["methods"])
+
+
+def not_serving(stage):
+    """the calls of a service that says NOT_SERVING go to another worker or wait, and its other services go on"""
+    down, clients = {""}, [stage.callers[f"librpcnet {way}"].client for way in ("directly", "through the director")]
+
+    def health(request, context):
+        if (service := Note.FromString(request).text) == "ward.Other":
+            context.abort(grpc.StatusCode.NOT_FOUND, "unknown")
+        return bytes([8, 2 if service in down else 1])
+
+    def served_by():
+        return {clients[1].call("ward.Sick.Who") for _ in range(20)}
+
+    own = _handlers("ward.Sick", Who=lambda *_: b"first") + _handlers("ward.Other", Who=lambda *_: b"other") + _handlers("grpc.health.v1.Health", Check=health)
+    with contextlib.ExitStack() as stack:
+        for node, handlers in zip(stage.cluster.workers, (own, _handlers("ward.Sick", Who=lambda *_: b"second")), strict=True):
+            server = rpcnet.grpc.server(None, handlers, socket=stage.socket(node))
+            server.start()
+            stack.callback(server.stop, None)
+        until(lambda: stage.callers["librpcnet through the director"].outcome("/ward.Sick/Who", "unary_unary", [b""]).code == "OK", PATIENCE_S, "it is served")
+        same(served_by(), {b"second"})
+        down.clear()
+        until(lambda: b"first" in served_by(), PATIENCE_S, "the first worker gets calls")
+        down.add("ward.Sick")
+        until(lambda: served_by() and not _takes_calls(stage, "ward.Sick.Who"), PATIENCE_S, "the method pauses, and no call fails")
+        same((served_by(), clients[0].call("ward.Other.Who")), ({b"second"}, b"other"))
+        waiting = stack.enter_context(futures.ThreadPoolExecutor()).submit(clients[0].call, "ward.Sick.Who")
+        until(lambda: stage.worker.total("apps", "waiting") > 0, PATIENCE_S, "a direct call waits")
+        down.clear()
+        same(waiting.result(), b"first")
 
 
 def stop(stage):
@@ -332,6 +431,9 @@ def _companions(stage, name, set_status):
             set_status("shop", status)
             same(HealthCheckResponse.FromString(next(watch)).status, status)
     client.call("echo")
+    for service, status in itertools.product(("", name), (HealthCheckResponse.NOT_SERVING, HealthCheckResponse.SERVING)):
+        set_status(service, status)
+        until(lambda s=status: _takes_calls(stage, f"{name}.Fail") == (s == HealthCheckResponse.SERVING), PATIENCE_S, "the method follows the health")
 
 
 def _add_companions(server, servicer, name, fail):

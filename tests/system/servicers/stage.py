@@ -87,9 +87,13 @@ class Stage:
         return Standard(self.stack.enter_context(grpc.insecure_channel(address, options=[("grpc.enable_http_proxy", 0)])))
 
     @cached_property
-    def callers(self):
+    def gateways(self):
         world = self.cluster.world
-        direct, forwarded = (Gateway(world, world.places[-1], [node], port=port, name=f"gateway-{port}").start() for node, port in ((self.worker, 9090), (self.director, 9092)))
+        return [Gateway(world, world.places[-1], [node], port=port, name=f"gateway-{port}").start() for node, port in ((self.worker, 9090), (self.director, 9092))]
+
+    @cached_property
+    def callers(self):
+        direct, forwarded = self.gateways
         return {"librpcnet directly": self.native(self.worker), "librpcnet through the director": self.native(self.director),
                 "grpcio directly": self.standard(direct.addr), "grpcio through the director": self.standard(forwarded.addr)}
 
