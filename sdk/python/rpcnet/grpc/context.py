@@ -376,9 +376,9 @@ class AsyncContext(_Base, grpc.aio.ServicerContext):
         try:
             return grpc.aio.EOF if data is None else data if deserialize is None else deserialize(data)
         except Refusal as why:
-            self._abort = grpc.aio.AbortError(str(why))
+            self._abort = abort = grpc.aio.AbortError(str(why))
             self._end_early(why.code, str(why))
-            raise self._abort from None
+            raise abort from None
 
     def _encoded(self, response: Any) -> bytes:
         response = response.encode() if isinstance(response, str) else response

@@ -28,8 +28,8 @@ class _OwnCall(Call):
     def _caller(self) -> list[str]:
         return [""]
 
-    def _metadata(self) -> list[tuple[str, bytes]]:
-        return []
+    def _metadata(self) -> tuple[()]:
+        return ()
 
     def _trace(self) -> tuple[None, str]:
         return None, ""
