@@ -156,13 +156,14 @@ subdir('lib/codec')
 subdir('examples')
 subdir('tools')
 subdir('gateway')
+subdir('attach')
 if with_generator
   subdir('tools/rpcnet-gen')
 endif
 subdir('sdk/python')
 
 # What runs a node, and what applications load, for tools/image: without the tests, benchmarks and fuzzers.
-programs = [rpcnetd, rpcnet_control, rpcnet_dataplane, rpcnet_resolve, rpcnet_relay, rpcnet_export, rpcnetctl, rpcnet_port_test, rpcnet_call, rpcnet_gateway, rpcnet_bench, app_lib.get_shared_lib(), library_shared]
+programs = [rpcnetd, rpcnet_control, rpcnet_dataplane, rpcnet_resolve, rpcnet_relay, rpcnet_export, rpcnetctl, rpcnet_port_test, rpcnet_call, rpcnet_gateway, rpcnet_attach, rpcnet_bench, app_lib.get_shared_lib(), library_shared]
 alias_target('programs', programs)
 # All that `meson install` installs.
 installed = [programs, with_generator ? rpcnet_gen : [], codec_lib, codec_manual, app_lib.get_static_lib(), app_manual, testing_lib, testing_manual, library_static, library_manual, cluster_manual, gen_files['man'], gen_files['config-man'], gen_files['bash'], gen_files['zsh']]
