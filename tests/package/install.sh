@@ -79,6 +79,15 @@ check 'and takes the new certificate' within 10 answers
 on node 'systemctl stop rpcnet-gateway.service' 2>/dev/null
 same 'a call between two gateways waits for the next one' "$(post echo)" hello
 
+# ---- rpcnet-attach, by docs/guide/attach.md. A gateway stands in for the gRPC server ----
+
+same 'systemd finds no mistake in the template' "$(on node 'systemd-analyze verify --man=no rpcnet-attach@shop.service' 2>&1)" ''
+must 'a server and its rpcnet-attach start' on node 'systemd-run --unit shop rpcnet-gateway --listen 127.0.0.1:50051 --allow echo --ca /etc/rpcnet/node.crt localhost:8080 &&
+  echo "OPTIONS=\"--grpc localhost:50051 --no-health --unary shop.Get\"" >/etc/default/rpcnet-attach-shop && systemctl start rpcnet-attach@shop'
+check 'it attaches' within 60 on node 'rpcnetctl apps | grep shop.Get'
+same 'it has its own user' "$(on node 'ps -o user:20= -p "$(pidof rpcnet-attach)"')" rpcnet-attach
+same 'it stops with its server' "$(on node 'systemctl stop shop; rm /etc/default/rpcnet-attach-shop; systemctl is-active rpcnet-attach@shop')" inactive
+
 # Older versions of Docker cannot grant CAP_BPF, so CAP_SYS_ADMIN stands in from here on.
 on node 'printf "[Service]\nCapabilityBoundingSet=CAP_SYS_ADMIN\n" | systemctl edit --stdin rpcnet' 2>/dev/null
 for driver in af_xdp af_packet; do

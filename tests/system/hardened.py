@@ -81,7 +81,7 @@ def installed(work):
     """each installed program and library is hardened, and injects no faults"""
     run("meson", "install", "-C", BUILD, "--no-rebuild", "--quiet", "--destdir", work)
     names = read_files(work)
-    check({"rpcnetd", "rpcnet-dataplane", "rpcnet-gateway", "rpcnet-gen", "librpcnet.a"} <= names, f"only {names} are installed")
+    check({"rpcnetd", "rpcnet-dataplane", "rpcnet-gateway", "rpcnet-attach", "rpcnet-gen", "librpcnet.a"} <= names, f"only {names} are installed")
     read_commands(BUILD)
 
 

@@ -223,7 +223,7 @@ rn_build() {
   clang) cc=clang ld=mold env=(--quick) options=(-Dfault_injection=true -Ddebug=false -Doptimization=2) ;;
   release) options=("${release[@]}") ;;
   # Looking for warnings and filling the cache would each take a tenth of the time or more.
-  demo) env=(--node) cache='' options=(-Dc_args=-w -Ddebug=false -Doptimization=1 -Dtests=disabled -Dgenerator=disabled -Dgateway=disabled --prefix=/usr) ;;
+  demo) env=(--node) cache='' options=(-Dc_args=-w -Ddebug=false -Doptimization=1 -Dtests=disabled -Dgenerator=disabled -Dgateway=disabled -Dattach=disabled --prefix=/usr) ;;
   # With a fixed seed, the files with the counts do not depend on the time of compiling.
   train) options=(-Ddebug=false -Doptimization=3 -Dpython=disabled -Db_pgo=generate -Dc_args=-frandom-seed=0) ;;
   # Code that the training did not reach is compiled as in the release build, not for size. With a
