@@ -26,7 +26,7 @@ from entry import enter  # noqa: E402
 from nodes import Node, World, check, until  # noqa: E402
 from stage import CALLERS, PATIENCE_S, SERVICES, Program, Stage  # noqa: E402
 
-SERVED = "c,python,asyncio"  # and rust, which needs the crates of the suite interop
+SERVED = "c,python,asyncio"  # and rust, which needs the crates of the suite interop; and attach, a server of grpcio behind rpcnet-attach
 CALLING = "c,python,asyncio,shell"  # and grpcio, which is slow and so has jobs of its own
 PLACES = 100
 HOUR_MS = 3_600_000

@@ -1,12 +1,15 @@
 #!/usr/bin/env python3
-"""usage: tests/system/grpc_interop.py [CASE...]
+"""usage: tests/system/grpc_interop.py [--attach] [CASE...]
 
 gRPC's own interop client runs its 14 cases that need no cloud credentials. It calls gRPC's own Python servicer, which
 runs behind a node, through rpcnet-gateway with TLS: directly, and through a director. Both are in Debian's source
 package grpc, which the first run downloads to build/grpc-interop.
 
+  --attach  gRPC's own interop server runs unchanged, behind rpcnet-attach
+
 example: tests/system/grpc_interop.py ping_pong
 """
+import contextlib
 import faulthandler
 import hashlib
 import importlib
@@ -22,7 +25,7 @@ sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "jobs")]
 from cases import report  # noqa: E402
 from entry import ROOT, enter  # noqa: E402
 from gateway import Gateway  # noqa: E402
-from nodes import PATIENCE_S, World, check, run, until  # noqa: E402
+from nodes import BUILD, PATIENCE_S, World, check, run, until  # noqa: E402
 from python_site import Program, use_package  # noqa: E402
 
 SOURCE = "pool/main/g/grpc/grpc_1.51.1.orig.tar.gz"
@@ -64,9 +67,10 @@ def unpack(work):
     with tarfile.open(ARCHIVE, "r|gz") as archive:
         for member in archive:
             member.name = member.name.partition("/")[2]
-            if member.name in PROTOS or member.name.startswith(f"{PROGRAMS}/tests/interop/"):
+            if member.name in PROTOS or member.name.startswith((f"{PROGRAMS}/tests/interop/", f"{PROGRAMS}/tests/unit/test_common.py")):
                 archive.extract(member, work, filter="data")
-    run("protoc", "--plugin=protoc-gen-grpc_python=/usr/bin/grpc_python_plugin", "-I.", "--python_out=.", "--grpc_python_out=.", *PROTOS, cwd=work)
+    run("protoc", "--plugin=protoc-gen-grpc_python=/usr/bin/grpc_python_plugin", "-I.", "--python_out=.", "--grpc_python_out=.", "--descriptor_set_out=test.pb",
+        *PROTOS, cwd=work)
     return [str(work), f"{work}/{PROGRAMS}"]
 
 
@@ -83,11 +87,27 @@ def official_client():
     return run_case
 
 
+@contextlib.contextmanager
+def servicer(work):
+    with Program(f"{work}/servicer.log", sys.executable, "-B", "-c", SERVER, cwd=work) as program:
+        program.awaits("serving")
+        yield
+
+
+@contextlib.contextmanager
+def official_server(work):
+    """It has no reflection."""
+    with (Program(f"{work}/server.log", sys.executable, "-B", "-m", "tests.interop.server", "--port=50051", cwd=work),
+          Program(f"{work}/attach.log", ROOT / BUILD / "attach/rpcnet-attach", "--grpc=localhost:50051", f"--descriptor-set={work}/source/test.pb") as attach):
+        attach.awaits("attached")
+        yield
+
+
 def main():
     if not {"-h", "--help"} & set(sys.argv):
         download()  # outside the environment, whose apt may know no mirror
     enter()
-    chosen = sys.argv[1:] or CASES
+    chosen = [word for word in sys.argv[1:] if word != "--attach"] or CASES
     if not set(chosen) <= set(CASES):
         sys.exit(f"the cases are {', '.join(CASES)}")
     with World() as world:
@@ -97,8 +117,7 @@ def main():
         worker, here = cluster.workers[0], world.places[-1]
         os.environ.update(PYTHONPATH=":".join([str(site), *theirs]), RPCNET_APP_SOCKET=f"{worker.directory}/run/app.sock",
                           GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=f"{world.certs}/node.crt", no_grpc_proxy=here.ip4)
-        with Program(f"{world.work}/servicer.log", sys.executable, "-B", "-c", SERVER, cwd=world.work) as servicer:
-            servicer.awaits("serving")
+        with (official_server if "--attach" in sys.argv else servicer)(world.work):
             with importlib.import_module("rpcnet").Client(cluster.director.addr, ca=f"{world.certs}/node.crt", server_name="localhost", timeout=PATIENCE_S) as client:
                 until(lambda: all(b"TestService.UnimplementedCall" in client.call("rpcnet.describe") for _ in range(4)), PATIENCE_S, "the director knows the methods")
             gateways = {way: Gateway(world, here, [node], tls=True, port=port, allow=["grpc.testing.*"], name=way).start()

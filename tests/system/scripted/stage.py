@@ -31,6 +31,7 @@ SERVICES = {
     "python": in_python("service.py", "python"),
     "asyncio": in_python("service.py", "asyncio"),
     "rust": lambda: [rust_programs.application("sdk/rust/tests/scripted.rs")],
+    "attach": lambda: [sys.executable, "-B", HERE / "grpc_server.py"],
 }
 
 
@@ -62,6 +63,7 @@ class Program:
     process: subprocess.Popen
     node: Node | None = None  # of a service
     via: str = ""  # of a caller
+    server: subprocess.Popen | None = None  # of gRPC, if `process` is rpcnet-attach
 
 
 class Stage:
@@ -105,9 +107,13 @@ class Stage:
         with self.lock:
             name = f"{style}-service{len(self.history.facts['service'])}"
             self.note("service", name=name, node=node.name, places=places, foreign=foreign)
-            process = self._start(name, [*command, name, places, *(f"{prefix}.{kind}" for kind in ("unary", "again", "stream"))],
-                                  RPCNET_APP_SOCKET=f"{node.directory}/run/app.sock", RPCNET_APP_WAIT_MS=str(PATIENCE_S * 1000))
-            self.programs[name] = Program(name, style, process, node=node)
+            arguments, server = [name, places, *(f"{prefix}.{kind}" for kind in ("unary", "again", "stream"))], None
+            if style == "attach":
+                server, command = self._start(name, [*command, f"unix:{name}.sock", *arguments]), [ROOT / BUILD / "attach/rpcnet-attach"]
+                arguments = [f"--grpc=unix:{name}.sock", f"--concurrency={places}", f"--unary={prefix}.unary", f"--unary={prefix}.again",
+                             f"--idempotent={prefix}.again", f"--stream={prefix}.stream", "--log-level=error"]
+            process = self._start(name, [*command, *arguments], RPCNET_APP_SOCKET=f"{node.directory}/run/app.sock", RPCNET_APP_WAIT_MS=str(PATIENCE_S * 1000))
+            self.programs[name] = Program(name, style, process, node=node, server=server)
             return self.programs[name]
 
     def state(self, service: Program) -> str | None:
@@ -121,8 +127,9 @@ class Stage:
 
     def kill(self, service: Program) -> None:
         self.note("killed", name=service.name)
-        service.process.kill()
-        service.process.wait()
+        process = service.server or service.process
+        process.kill()
+        process.wait()
 
     def gateway(self, name: str, place: Place, servers: list[Node]) -> Gateway:
         """A gateway with default limits, which the nodes trust to say who calls."""
@@ -204,6 +211,7 @@ class Stage:
 
     def close(self) -> None:
         for program in self.programs.values():
-            program.process.kill()
-            program.process.wait()
-            program.process.stdin.close()
+            for process in filter(None, (program.process, program.server)):
+                process.kill()
+                process.wait()
+                process.stdin.close()
