@@ -4,7 +4,7 @@ import re
 
 # Programs of this project, each with the files that declare its options.
 PROGRAMS = {"rpcnetd": "control/supervisor/rpcnetd.c control/supervisor/dev.c", "rpcnet-bench": "tools/bench/main.c",
-            "rpcnet-call": "tools/call/options.c", "rpcnet-gateway": "gateway/options.c"}
+            "rpcnet-call": "tools/call/options.c", "rpcnet-gateway": "gateway/options.c", "rpcnet-attach": "attach/options.c"}
 # Programs of others. Their options are not checked.
 OTHERS = set("""apt apt-get bash buf cargo cat cc cd chown clang-format coredumpctl cp curl dmesg docker dpkg dpkg-buildpackage dpkg-source echo git grep grpcurl kill kubectl ls meson ninja nstat openssl perf pgrep pmap
                 mv pkg-config python3 sed sleep sort source ssh sysctl systemctl tail valgrind jobs wait""".split())

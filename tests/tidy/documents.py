@@ -10,7 +10,7 @@ from tree import line_of
 FENCE = re.compile(r"^( *)```([^\n]*)\n(.*?)^ *```$", re.M | re.S)
 GENERATED = "<!-- Made from "
 PAGE_BYTES_MAX = 30_000
-ROOMS = ("bench", "cluster", "control", "dataplane", "debian", "docker", "docs", "examples", "gateway", "include", "lib", "sdk", "subprojects", "tests", "tools")
+ROOMS = ("attach", "bench", "cluster", "control", "dataplane", "debian", "docker", "docs", "examples", "gateway", "include", "lib", "sdk", "subprojects", "tests", "tools")
 
 
 def documents(tree):
