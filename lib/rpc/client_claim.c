@@ -30,6 +30,7 @@ static void on_data(void *owner, struct rn_quic_stream *s, const uint8_t *data, 
     }
   }
   rn_quic_stream_set_user(s, (void *)state);
+  post->was_passed = true; /* the empty block has come without a grant */
   if (fin)
     rn_dispatch_lost(rn_post_dispatch(post), post, false);
 }

@@ -88,12 +88,15 @@ void gate_claim(struct rn_call *c) {
   }
 }
 
+/* The first block alone says that the claim still waits, while other calls get places. */
 bool rn_claim_grant(struct rn_call *c, uint32_t calls) {
   uint8_t bytes[1 + 4 + RN_CLAIM_GRANT_BYTES] = { RN_BLOCK_EMPTY, RN_CLAIM_GRANT_BYTES };
+  const size_t from = c->head == FIRST_BLOCK_SENT, to = calls > 0 ? sizeof(bytes) : 1;
   rn_wire_put_u32(bytes + 1 + 4, calls);
-  if (rn_quic_stream_write(c->s, bytes, sizeof(bytes), false) != RN_OK)
+  if (rn_quic_stream_write(c->s, bytes + from, to - from, false) != RN_OK)
     return false;
   c->head = FIRST_BLOCK_SENT;
+  c->has_run = calls > 0;
   return true;
 }
 
@@ -103,7 +106,9 @@ void rn_claim_end(struct rn_call *c) {
     refuse_claim(c, RPCNET_CODE_UNAVAILABLE, RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE));
     return;
   }
-  if (rn_quic_stream_write(c->s, end, sizeof(end), true) != RN_OK)
+  if (!c->has_run) /* any item but a grant would say that the method needs no claims */
+    rn_reset_stream(c->s, RN_REASON_NONE);
+  else if (rn_quic_stream_write(c->s, end, sizeof(end), true) != RN_OK)
     rn_reset_stream(c->s, RN_REASON_NO_SEND_BUFFER);
   call_done(c);
 }

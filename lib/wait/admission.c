@@ -118,8 +118,11 @@ void rn_admission_answered(struct rn_admission *a, const struct rn_entry *e) {
       d->limit.most == 0)
     return;
   d->freed_ns = admission_now(a);
-  if (d->limit.most != 0 && rn_limit_has_passed(&d->limit, e->placed_ns, d->freed_ns))
-    return;
+  if (d->limit.most != 0) {
+    d->limit.elsewhere = rn_places_marked(&a->places, d->method, e->placed_ns);
+    if (rn_limit_has_passed(&d->limit, e->placed_ns, d->freed_ns))
+      return;
+  }
   rn_overload_answered(&d->overload, d->freed_ns - e->placed_ns);
   rn_limit_answered(&d->limit, sample_of(e), d->freed_ns);
 }
@@ -144,8 +147,9 @@ void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e) {
    * in that. */
   const bool is_still =
       d->freed_ns < e->w.since_ns && d->overload.job_ns < (now_ns - e->w.since_ns) / 2;
+  d->limit.elsewhere = rn_places_marked(&a->places, d->method, e->w.since_ns);
   if (!a->is_adaptive || d->declared != 0 || e->has_spoken ||
-      ((d->limit.most | d->limit.misses) == 0 && is_still))
+      ((d->limit.most | d->limit.misses | d->limit.elsewhere) == 0 && is_still))
     return;
   /* Silent callers that have waited at a dispatcher give up at any age here. */
   if (ran && (missed || (e->w.is_silent && now_ns - e->placed_ns > d->limit.base_ns)))
@@ -182,6 +186,10 @@ static void on_timer(struct rn_timer *t) {
     rn_wheel_set(a->p.wheel, t, moves_until_ns(e->desk));
   } else if (!e->is_claim) {
     send_away(a, e, refusal(a, e, RN_TURNED_BACK));
+  } else if (e->state == RN_ENTRY_WAITING && e->desk->queue.moved_ns > e->w.since_ns) {
+    a->p.ops->grant(a->p.ctx, e);
+  } else if (e->state == RN_ENTRY_WAITING) {
+    rn_wheel_set(a->p.wheel, t, now_ns + RN_QUEUE_LOOK_NS);
   } else if (!rn_wheel_excuse(a->p.wheel, t, RN_GRANT_NS)) {
     a->stats.unused++;
     a->lapsed[e->w.client % RN_LAPSED] = true;
@@ -216,6 +224,7 @@ enum rn_verdict rn_admission_claim(struct rn_admission *a, struct rn_entry *e, u
   if (!join(a, e, now_ns > age_ns ? now_ns - age_ns : 0))
     return RN_QUEUE_FULL;
   rn_list_push_back(&e->desk->waiting_claims, &e->node);
+  rn_wheel_set(a->p.wheel, &e->timer, now_ns + RN_QUEUE_LOOK_NS / 2);
   e->desk->claims++;
   a->stats.claims++;
   return RN_WAITS;
@@ -275,6 +284,8 @@ static __attribute__((noinline)) enum rn_verdict arrive(struct rn_admission *a,
   if (e->has_runner || (!is_held(&e->w) && is_next && admission_take(a, e, e->w.since_ns)))
     return placed(a, e);
   a->stats.limited += d->limit.most != 0;
+  if (rn_limit_is_for_all(&d->limit))
+    rn_places_mark(&a->places, d->method, d->limit.most / RN_LIMIT_ONE, admission_now(a));
   const uint32_t most = e->no_queue ? backlog_most(a, e) : UINT32_MAX;
   if (most == 0 || (claim == NULL && backlog_of(d) >= most))
     return refusal(a, e, RN_TURNED_BACK);
@@ -354,7 +365,9 @@ static bool feed_desk(struct rn_admission *a, struct rn_desk *d) {
   struct rn_queue_entry *w = rn_queue_choose(&d->queue, &d->overload);
   if ((d->limit.most != 0 || !rn_list_empty(&d->queue.held)) && !rn_timer_is_set(&a->look))
     rn_wheel_set(a->p.wheel, &a->look, admission_now(a) + RN_QUEUE_LOOK_NS);
-  if (w == NULL)
+  /* A call without time would only take the hidden place of a call on another lcore. */
+  if (w == NULL ||
+      (w->turn_ns > admission_now(a) && d->running > 0 && rn_limit_is_for_all(&d->limit)))
     return false;
   struct rn_entry *e = RN_LIST_ENTRY(w, struct rn_entry, w);
   if (admission_take(a, e, w->turn_ns)) {
@@ -363,7 +376,8 @@ static bool feed_desk(struct rn_admission *a, struct rn_desk *d) {
   }
   if (refill_backlog(a, d))
     return true;
-  admission_want(a, d, w->turn_ns);
+  if (admission_want(a, d, w->turn_ns))
+    d->queue.moved_ns = admission_now(a);
   return false;
 }
 

@@ -44,6 +44,7 @@ struct rn_desk {
   uint32_t running;  /* entries that have a runner */
   uint32_t claims;   /* entries of the queue that are claims */
   uint32_t promised; /* calls that the present grants allow */
+  uint32_t method;   /* a hash of its name, the same on all lcores. The owner sets it */
   struct rn_limit limit;
   struct rn_overload overload;
   struct rn_batch batch; /* kept only while it has several runners */
@@ -82,7 +83,8 @@ struct rn_entry {
 struct rn_admission_ops {
   /* A call that has waited is PLACED at e->runner. */
   void (*start)(void *ctx, struct rn_entry *e);
-  /* A claim is GRANTED: its client may send e->room calls. */
+  /* A claim is GRANTED: its client may send e->room calls. Once before that, e->room may be 0:
+   * the claim is still WAITING, and other calls have got places. */
   void (*grant)(void *ctx, struct rn_entry *e);
   /* e has left. A call: RN_TURNED_BACK, RN_SHED or RN_QUEUE_FULL. A claim: RN_PLACED if a call has
    * used it. */

@@ -202,26 +202,31 @@ void admission_give(struct rn_admission *a, struct rn_entry *e) {
   e->has_runner = false;
   e->desk->running--;
   a->runners[e->runner].open--;
-  if (!rn_list_empty(&a->hungry))
-    a->places.is_due = true;
+  if (rn_list_empty(&a->hungry))
+    return;
+  a->places.is_due = true;
+  if (e->state == RN_ENTRY_PLACED && e->placed_ns >= e->desk->queue.served_ns)
+    rn_queue_end_turn(&e->desk->queue, &e->w);
 }
 
 /* ---- waiting ---- */
 
 /* Wants only the first thing that is lacking at each runner. Otherwise a place would be kept free
  * for a call that cannot use it. */
-void admission_want(struct rn_admission *a, const struct rn_desk *d, uint64_t turn_ns) {
+bool admission_want(struct rn_admission *a, const struct rn_desk *d, uint64_t turn_ns) {
+  bool was_passed = false;
   for (uint64_t left = d->declared & a->open; left != 0; left &= left - 1) {
     const uint32_t i = (uint32_t)__builtin_ctzll(left), group = d->groups[i];
     if (!has_room(a, i))
       continue;
     if (free_of_group(a, group, turn_ns) == 0)
-      rn_places_want(&a->places, RN_RUNNERS + group, a->group_places[group], turn_ns);
+      was_passed |= rn_places_want(&a->places, RN_RUNNERS + group, a->group_places[group], turn_ns);
     else if (free_of_runner(a, i, turn_ns) == 0)
-      rn_places_want(&a->places, i, a->runners[i].places, turn_ns);
+      was_passed |= rn_places_want(&a->places, i, a->runners[i].places, turn_ns);
     else /* another lcore has just given it back */
       a->places.is_due = true;
   }
+  return was_passed;
 }
 
 bool rn_admission_is_wanted(const struct rn_admission *a, const struct rn_entry *e) {

@@ -13,8 +13,8 @@ static inline uint64_t admission_now(const struct rn_admission *a) {
 bool admission_take(struct rn_admission *a, struct rn_entry *e, uint64_t turn_ns);
 /* Gives back e's runner and places. */
 void admission_give(struct rn_admission *a, struct rn_entry *e);
-/* In a pass: tells the other lcores what the desk waits for. */
-void admission_want(struct rn_admission *a, const struct rn_desk *d, uint64_t turn_ns);
+/* In a pass: tells the other lcores what the desk waits for. Returns as rn_places_want. */
+bool admission_want(struct rn_admission *a, const struct rn_desk *d, uint64_t turn_ns);
 
 /* The sums of a desk's open runners. */
 struct desk_size {

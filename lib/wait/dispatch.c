@@ -214,6 +214,9 @@ enum rn_verdict rn_dispatch_wait(struct rn_dispatch *d, struct rn_dispatch_job *
   const bool pauses =
       l->queue.count == 0 && job->has_waited && job->refused_by != 0 && !job->was_full;
   rn_queue_join(&l->queue, &job->w, job->has_waited ? job->w.turn_ns : job->w.since_ns);
+  /* The first jobs of a batch pass no line, so a caller that has begun one alone has had a turn. */
+  if (l->queue.served_ns < l->stands_ns && l->queue.turns.callers == 1 && l->queue.count > 1)
+    l->queue.served = (struct rn_caller){ job->w.client, job->w.caller_key };
   d->stats.waiting++;
   d->stats.waited += !job->has_waited;
   job->has_waited = true;

@@ -52,6 +52,7 @@ struct rn_post {
   uint8_t state;
   bool has_places; /* the worker has turned a job back, so it knows claims for sure */
   bool has_failed, was_used;
+  bool was_passed;   /* the worker has given places to others since the claim. The owner sets it */
   bool lacked_count; /* a grant came while the worker had rn_dispatch_job.most jobs */
 };
 

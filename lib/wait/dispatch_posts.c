@@ -60,7 +60,7 @@ static void post_set_state(struct rn_post *post, enum post_state state) {
   post->state = (uint8_t)state;
   post->at_ns = dispatch_now(d) + (state == POST_RESTING ? REST_NS : 0);
   post->has_failed = state == POST_RESTING || (post->has_failed && state != POST_GRANTED);
-  post->was_used = false;
+  post->was_used = post->was_passed = false;
 }
 
 void posts_drop(struct rn_line *l, uint64_t before_ns) {
@@ -151,8 +151,11 @@ static void await_place(const struct rn_dispatch_choice *c, struct rn_post *post
     post_set_state(post, first_state(c->line));
   const bool is_full = !is_below_most(c, slot);
   /* Otherwise another lcore could take the count each time, while the claim is on its way. */
-  if ((is_full || post->lacked_count) && post->state != POST_RESTING)
-    rn_places_want(&c->d->places, job->counts + slot, job->most, job->w.turn_ns);
+  if ((is_full || post->lacked_count) && post->state != POST_RESTING &&
+      rn_places_want(&c->d->places, job->counts + slot, job->most, job->w.turn_ns))
+    c->line->queue.moved_ns = now_ns;
+  if (post->was_passed)
+    c->line->queue.moved_ns = now_ns;
   if (!is_full && post->state == POST_IDLE)
     claim(post, job, addr);
   else if (!is_full && post->state == POST_PLAIN)
@@ -169,6 +172,7 @@ static void yield_once(struct rn_post *post, const struct rn_dispatch_job *job, 
     return;
   post->yielded_ns = job->w.turn_ns;
   post->room = 0;
+  post->line->queue.moved_ns = now_ns;
 }
 
 bool rn_dispatch_may(void *choice, uint64_t key, uint32_t slot, const struct rn_addr *addr) {

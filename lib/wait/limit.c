@@ -35,18 +35,19 @@ static uint32_t least_of(const struct rn_limit *l) {
  * the next one late. The limit then steps back at once, and tries that number again only seldom. */
 static void follow_long(struct rn_limit *l, uint32_t among, uint64_t took_ns) {
   const uint32_t at = among * RN_LIMIT_ONE;
+  /* The lcore with the lowest limit tries first: one with a high limit may lack calls to fill it. */
+  const uint32_t trial = l->elsewhere > among ? 2 * STEP : STEP / 8;
   if (!l->is_alone && took_ns < l->base_ns) /* the base has included waits behind other lcores */
     l->base_ns -= (l->base_ns - took_ns) / 4;
   if (took_ns <= l->base_ns + (l->budget_ns - l->base_ns) / 4) {
     if (among > l->edge)
       l->edge = 0;
     if (at + RN_LIMIT_ONE > l->most)
-      l->most += l->edge != 0 && among + 1 >= l->edge ? (l->is_sure ? STEP / 8 : STEP) : 4 * STEP;
+      l->most += l->edge != 0 && among + 1 >= l->edge ? trial : 4 * STEP;
   } else if (at <= l->most && at >= least_of(l) + RN_LIMIT_ONE) {
-    /* It may have waited for the trial of another lcore. */
-    l->is_sure = l->is_alone || l->edge == among;
     l->edge = among;
-    l->most = at - RN_LIMIT_ONE;
+    /* It may have waited for the trial of another lcore, if that has as many calls. */
+    l->most = l->elsewhere < among ? at - RN_LIMIT_ONE : l->most - RN_LIMIT_ONE / 2;
   }
 }
 
@@ -79,7 +80,9 @@ bool rn_limit_has_passed(struct rn_limit *l, uint64_t placed_ns, uint64_t now_ns
   const uint64_t took_ns = now_ns - placed_ns;
   if (now_ns >= l->ignores_until_ns || placed_ns < l->set_ns)
     return false;
-  if (l->samples > 0 && RN_LIMIT_QUICKER * took_ns < l->took_ns)
+  /* Many calls may pass before the first job ends. They must not raise a new limit. */
+  if (l->samples > 0 ? RN_LIMIT_QUICKER * took_ns < l->took_ns
+                     : took_ns <= 2 * l->base_ns && now_ns < l->set_ns + 2 * l->budget_ns)
     return true;
   if (l->samples < SAMPLES_MOST && took_ns > RN_LIMIT_QUICKER * l->took_ns)
     l->samples = 0; /* those before had passed */
@@ -152,9 +155,12 @@ void rn_limit_missed(struct rn_limit *l, struct rn_limit_sample s, uint64_t budg
     return;
   }
   const bool is_crowded = l->quick > 0 && s.among * RN_LIMIT_ONE > l->quick + RN_LIMIT_ONE;
+  /* Otherwise lcores would hand a useless limit back and forth. */
+  const bool has_tried = l->set_ns != 0 && l->base_ns == 0;
   if (ran_ns < budget_ns / 2 || budget_ns <= l->base_ns) /* it would be late among any number */
     return;
-  if (shows_overload(l, budget_ns, now_ns) && is_crowded && s.job_ns >= budget_ns / 16) {
+  if ((shows_overload(l, budget_ns, now_ns) && is_crowded && s.job_ns >= budget_ns / 16) ||
+      (l->elsewhere != 0 && !has_tried)) {
     l->ignores_until_ns = 0;
   } else if (follows_slow_answers(l, s.among, budget_ns) && ++l->last.misses >= MISSES_AFTER) {
     l->ignores_until_ns = now_ns + CALM_NS + 2 * budget_ns;

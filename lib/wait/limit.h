@@ -11,6 +11,8 @@
  * number of calls. The queue then shows when the other answers slow down to the deadline, and stop.
  * The limit that follows takes no notice of the quick calls.
  *
+ * Each lcore has a limit of its own. While one is met, a single late call gives another lcore one.
+ *
  * The limit ends when no call meets it, when calls miss their deadlines in spite of it, or when the
  * calls under it do not end: long polls, subscriptions and hung services hide no queue. */
 #pragma once
@@ -29,11 +31,12 @@ struct rn_limit {
   uint32_t samples; /* in took_ns */
   uint32_t edge;    /* long jobs: the fewest calls among which one had to wait; 0: not known */
   uint32_t running; /* at the last rn_limit_room */
+  uint32_t
+      elsewhere; /* whole calls of the limit that another lcore has just met. The owner sets it */
   uint64_t base_ns; /* what a job takes without waiting: the lowest recent average */
   uint64_t took_ns; /* moving average of the calls under the limit */
   uint64_t set_ns, met_ns;
   uint64_t missed_ns; /* the first of `misses` */
-  bool is_sure;       /* of `edge` */
   bool is_alone;      /* as in the sample that brought the limit about */
   struct {            /* the rate of calls while the service was well */
     uint64_t answers, from_ns, to_ns;
@@ -108,6 +111,11 @@ static inline void rn_limit_answered(struct rn_limit *l, struct rn_limit_sample 
   } else {
     l->misses /= 2;
   }
+}
+
+/* Whether the other lcores need a limit too. One that was in vain so far is no evidence. */
+static inline bool rn_limit_is_for_all(const struct rn_limit *l) {
+  return l->most != 0 && !l->is_alone && l->cuts == 0 && l->ignores_until_ns == 0;
 }
 
 /* The call was given up while it ran, at the end of its whole time of budget_ns. */

@@ -22,7 +22,9 @@ enum rn_prospect rn_overload_prospect(const struct rn_overload *o, const struct 
     return RN_FITS_LONG;
   if (used_ns + o->quick_ns <= budget_ns / 2)
     return RN_FITS_EASILY;
-  return used_ns + o->quick_ns <= budget_ns ? RN_FITS_QUICK : RN_FITS_NOTHING;
+  /* A caller may know that its job is quicker than all recent ones. */
+  return used_ns + o->quick_ns <= budget_ns || used_ns <= budget_ns / 2 ? RN_FITS_QUICK
+                                                                        : RN_FITS_NOTHING;
 }
 
 static void vote(struct rn_overload *o, uint64_t age_ns) {

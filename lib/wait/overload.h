@@ -17,7 +17,7 @@ uint64_t rn_overload_budget_ns(const struct rn_overload *o, const struct rn_queu
 
 enum rn_prospect {
   RN_FITS_NOTHING,
-  RN_FITS_QUICK,
+  RN_FITS_QUICK,  /* or it has half of its time left */
   RN_FITS_EASILY, /* a quick job would end within the first half of its time */
   RN_FITS_LONG,
 };

@@ -20,12 +20,14 @@
 struct rn_places_count {
   _Atomic uint32_t used;
   _Atomic uint32_t wanting; /* lcores, a bit for each */
+  _Atomic uint32_t offered; /* of these: a place was given back since their last pass */
   struct rn_places_want {   /* each written by its lcore */
     _Atomic uint64_t turn_ns;
     uint64_t next_turn_ns; /* of the pass in progress */
     uint32_t next;         /* in the lcore's list of the counts that it wants */
     uint16_t most;         /* 0: not wanted in this pass; saturates */
     bool is_listed;
+    bool was_offered; /* at the start of this pass */
   } of[];
 };
 
@@ -72,9 +74,9 @@ static inline bool rn_places_is_wanted_elsewhere(const struct rn_places *p, uint
   return (atomic_load(&rn_places_at(p, idx)->wanting) & ~(1u << p->p.lcore_idx)) != 0;
 }
 
-/* Internal: how many lcores have an earlier turn; rings the bells of these lcores. */
+/* Internal: how many lcores have an earlier turn; rings the bells of those that want c. */
 uint32_t rn_places_earlier(const struct rn_places *p, struct rn_places_count *c, uint64_t turn_ns);
-void rn_places_ring(struct rn_places *p, uint32_t lcores);
+void rn_places_offer(struct rn_places *p, struct rn_places_count *c);
 
 /* How many of `most` places a call with this turn could take now. */
 static inline uint32_t rn_places_free(const struct rn_places *p, uint32_t idx, uint32_t most,
@@ -89,9 +91,8 @@ static inline uint32_t rn_places_free(const struct rn_places *p, uint32_t idx, u
 static inline void rn_places_give(struct rn_places *p, uint32_t idx) {
   struct rn_places_count *c = rn_places_at(p, idx);
   atomic_fetch_sub(&c->used, 1);
-  const uint32_t wanting = atomic_load(&c->wanting);
-  if (wanting != 0)
-    rn_places_ring(p, wanting);
+  if (atomic_load(&c->wanting) != 0)
+    rn_places_offer(p, c);
 }
 
 /* Takes a place that rn_places_free has shown. False: another lcore was faster. */
@@ -119,10 +120,17 @@ static inline bool rn_places_is_due(const struct rn_places *p) {
 
 /* Begins a pass, and silences the bell. */
 void rn_places_begin(struct rn_places *p);
-/* A call with this turn waits for one of the count's `most` places. */
-void rn_places_want(struct rn_places *p, uint32_t idx, uint32_t most, uint64_t turn_ns);
+/* A call with this turn waits for one of the count's `most` places. True: one has become free since
+ * the last pass, so another call gets it. */
+bool rn_places_want(struct rn_places *p, uint32_t idx, uint32_t most, uint64_t turn_ns);
 /* Publishes what this pass has wanted, and withdraws the rest. */
 void rn_places_end(struct rn_places *p);
+
+/* Tells all lcores that calls wait for a learnt limit (limit.h) of the method with this hash. */
+void rn_places_mark(struct rn_places *p, uint32_t method, uint32_t limit, uint64_t now_ns);
+/* The last such limit, up to 255. 0: there is none after since_ns, to within 9 ms, or the last
+ * mark is of this lcore or of another method. */
+uint32_t rn_places_marked(const struct rn_places *p, uint32_t method, uint64_t since_ns);
 
 /* The lcore is about to sleep, and wants `wake` for its bell. False: a pass is needed first. */
 bool rn_places_sleep(struct rn_places *p);

@@ -15,7 +15,9 @@ static struct rn_queue_entry *of_node(const struct rn_list *n) {
 static uint64_t queue_now(const struct rn_queue *q) { return rn_wheel_now(q->all->wheel); }
 
 void rn_queue_init(struct rn_queue *q, struct rn_queues *all) {
-  *q = (struct rn_queue){ .all = all, .turns.index = &all->index, .visited = &q->entries };
+  *q = (struct rn_queue){
+    .all = all, .turns.index = &all->index, .visited = &q->entries, .served.client = UINT32_MAX
+  };
   rn_list_init(&q->turns.clients);
   rn_list_init(&q->entries);
   rn_list_init(&q->passed);
@@ -46,7 +48,7 @@ static void on_timer(struct rn_timer *t) {
     q->all->refuse(w, RN_QUEUE_FULL);
   else if (shed_at_ns(w) > queue_now(q)) /* the owner has moved the deadline */
     rn_wheel_set(q->all->wheel, t, shed_at_ns(w));
-  else if (w->deadline_ns != 0 && q->served_ns > w->since_ns)
+  else if (w->deadline_ns != 0 && q->moved_ns > w->since_ns)
     q->all->refuse(w, RN_SHED);
 }
 
@@ -60,13 +62,29 @@ static void note_largest(struct rn_queue *q, uint32_t client) {
   }
 }
 
+/* The client's next turn, if it has got that since the last call was served; else 0. */
+static uint64_t recent_turn_ns(const struct rn_queue *q, uint32_t client) {
+  const uint64_t turn_ns = rn_turns_next_ns(&q->turns, client);
+  return turn_ns >= q->served_ns ? turn_ns : 0;
+}
+
+/* A newcomer goes before the caller that was served last. That keeps the time of its turn, or a
+ * stream of newcomers would let other lcores pass it for ever. */
+static void take_turn(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_ns) {
+  const uint64_t last_ns =
+      rn_turns_count(&q->turns, w) == 0 ? recent_turn_ns(q, q->served.client) : 0;
+  rn_turns_join(&q->turns, w, last_ns != 0 && last_ns < turn_ns ? last_ns : turn_ns);
+  if (last_ns != 0 && last_ns <= turn_ns)
+    rn_turns_defer(&q->turns, q->served, last_ns);
+}
+
 void rn_queue_join(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_ns) {
   w->queue = q;
   w->state = IN_TURN;
   w->is_behind = false;
   q->count++;
   rn_list_push_back(&q->entries, &w->node);
-  rn_turns_join(&q->turns, w, turn_ns < queue_now(q) ? turn_ns : queue_now(q));
+  take_turn(q, w, turn_ns < queue_now(q) ? turn_ns : queue_now(q));
   rn_share_add(q->all->share, w->client, 1);
   note_largest(q, w->client);
   rn_timer_init(&w->timer, on_timer);
@@ -206,13 +224,19 @@ struct rn_queue_entry *rn_queue_choose(struct rn_queue *q, const struct rn_overl
 void rn_queue_serve(struct rn_queue_entry *w) {
   struct rn_queue *q = w->queue;
   const uint64_t turn_ns = w->turn_ns;
-  q->served_ns = queue_now(q);
+  q->served_ns = q->moved_ns = queue_now(q);
+  q->served = (struct rn_caller){ w->client, w->caller_key };
   if (w->state == IN_TURN) {
     rn_turns_entry(q->turns.clients.next)->is_behind = false;
-    rn_turns_advance(&q->turns, q->served_ns);
+    rn_turns_defer(&q->turns, (struct rn_caller){ w->client, w->key }, q->served_ns);
   }
   rn_queue_leave(w);
   w->turn_ns = turn_ns; /* in case it comes back */
+}
+
+void rn_queue_end_turn(struct rn_queue *q, const struct rn_queue_entry *w) {
+  if (recent_turn_ns(q, w->client) != 0)
+    rn_turns_defer(&q->turns, (struct rn_caller){ w->client, w->caller_key }, queue_now(q));
 }
 
 /* ---- questions ---- */

@@ -6,6 +6,9 @@
  *
  *   HELD <-- its caller has stalled --> IN_TURN -- it lacks time --> PASSED
  *
+ * A caller's turn lasts until the next slot is given away. Callers that come meanwhile go before its
+ * next call, so on one slot they wait for only one job of a batch.
+ *
  * The queue itself ends a call for two reasons. RN_SHED: its deadline is at hand, and other calls
  * have got slots meanwhile. RN_QUEUE_FULL: it is the newest call of the largest caller, and a
  * smaller caller needs its room. */
@@ -49,7 +52,10 @@ struct rn_queue {
   struct rn_list held;
   struct rn_list *visited; /* in `entries` */
   uint64_t served_ns;      /* when a call last got a slot */
-  uint64_t looked_ns;      /* at all held calls */
+  struct rn_caller served; /* whose call that was. The owner may set this too */
+  uint64_t
+      moved_ns; /* the same time, or a later one at which its owner saw another queue get one */
+  uint64_t looked_ns; /* at all held calls */
 };
 
 /* The counters that both sides keep: lib/schema/metrics/queue.def. */
@@ -72,6 +78,8 @@ void rn_queue_leave(struct rn_queue_entry *w);
 struct rn_queue_entry *rn_queue_choose(struct rn_queue *q, const struct rn_overload *o);
 /* w, which was just chosen, leaves for its slot. Its caller has had its turn. */
 void rn_queue_serve(struct rn_queue_entry *w);
+/* w was the last call to get a slot, and frees it. Newcomers in other queues go first too. */
+void rn_queue_end_turn(struct rn_queue *q, const struct rn_queue_entry *w);
 
 /* Whether a call waits that is not held. */
 static inline bool rn_queue_is_ready(const struct rn_queue *q) {

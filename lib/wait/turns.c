@@ -126,10 +126,21 @@ void rn_turns_leave(struct rn_turns *t, struct rn_queue_entry *w) {
   rn_list_remove(&w->same);
 }
 
-void rn_turns_advance(struct rn_turns *t, uint64_t now_ns) {
-  struct rn_queue_entry *w = rn_turns_entry(t->clients.next);
-  sort_in(t, w, now_ns);
-  lead_client(link_of(t, w->client), next_caller(w, w));
+uint64_t rn_turns_next_ns(const struct rn_turns *t, uint32_t client) {
+  const struct rn_queue_entry *head = *link_of(t, client);
+  return head != NULL ? head->turn_ns : 0;
+}
+
+void rn_turns_defer(struct rn_turns *t, struct rn_caller c, uint64_t turn_ns) {
+  struct rn_queue_entry **link = link_of(t, c.client), *first = first_of(*link, &c.key);
+  RN_ASSERT(*link != NULL);
+  sort_in(t, *link, turn_ns);
+  if (first == *link) {
+    lead_client(link, next_caller(first, first));
+  } else if (first != NULL) {
+    rn_list_remove(&first->keys);
+    rn_list_push_back(&(*link)->keys, &first->keys);
+  }
 }
 
 uint32_t rn_turns_count(const struct rn_turns *t, const struct rn_queue_entry *w) {

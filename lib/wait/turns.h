@@ -18,6 +18,10 @@
 #define RN_TURNS_KEYS   256U /* of one client; further ones share the turns of the key 0 */
 #define RN_TURNS_SORTED 64U  /* a call that is out of order is sorted in among this many */
 
+struct rn_caller {
+  uint32_t client, key;
+};
+
 struct rn_queue_entry {
   /* Set by the owner. */
   uint64_t since_ns;    /* when the call came */
@@ -71,8 +75,11 @@ static inline struct rn_queue_entry *rn_turns_first(const struct rn_turns *t) {
 void rn_turns_join(struct rn_turns *t, struct rn_queue_entry *w, uint64_t turn_ns);
 /* w's caller keeps its turn. */
 void rn_turns_leave(struct rn_turns *t, struct rn_queue_entry *w);
-/* The first caller has had its turn. Its client's next one is at now_ns. */
-void rn_turns_advance(struct rn_turns *t, uint64_t now_ns);
+/* The client's next turn; 0: it has no call here. */
+uint64_t rn_turns_next_ns(const struct rn_turns *t, uint32_t client);
+/* c goes behind the other callers of its client, and that behind all turns up to turn_ns. The
+ * client has a call here. */
+void rn_turns_defer(struct rn_turns *t, struct rn_caller c, uint64_t turn_ns);
 
 /* How many calls the caller of w has in t. w itself need not be there. */
 uint32_t rn_turns_count(const struct rn_turns *t, const struct rn_queue_entry *w);

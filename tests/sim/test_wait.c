@@ -111,7 +111,7 @@ static void each_setting(struct plan p, void (*play)(struct plan p)) {
   }
 }
 
-/* The aim is 90 %. Long jobs give few samples to learn from, and each lcore learns by itself. A
+/* The aim is 90 %. Long jobs give few samples to learn from, and each lcore has its own limit. A
  * hidden queue of even one job is too much if a job takes most of the deadline. */
 static double least_percent(const struct plan *p) {
   const bool is_long = 2 * p->job_ns > p->deadline_ns, is_divided = p->worker_lcores > 1;
@@ -147,10 +147,7 @@ static void play_goodput(struct plan p) {
     refusal_ns = o.refusal_ns;
   }
   const double least = least_percent(&p);
-  /* Once three of four lcores have a limit, the last may see too few late calls to learn one. */
-  const bool falls_short =
-      p.service == SERVICE_UNDECLARED && p.worker_lcores > 2 && 2 * p.job_ns == p.deadline_ns;
-  judge(&p, percent[0] >= (falls_short ? 88 : least) && percent[1] >= least && percent[2] >= least,
+  judge(&p, percent[0] >= least && percent[1] >= least && percent[2] >= least,
         "%.0f, %.0f and %.0f %%, refusals after %" PRIu64 " ms", percent[0], percent[1], percent[2],
         refusal_ns / MS);
 }

@@ -101,7 +101,8 @@ static void on_grant(void *ctx, struct rn_entry *e) {
   struct stream *s = OWNER(e, stream, entry);
   (void)ctx;
   s->room = e->room;
-  stream_answer(s, ANSWER_OK);
+  if (s->room > 0)
+    stream_answer(s, ANSWER_OK);
 }
 
 static void on_end(void *ctx, struct rn_entry *e, enum rn_verdict why) {
@@ -221,6 +222,7 @@ static void begin_lcore(struct worker *w, uint32_t idx, void *shared) {
     rn_admission_runner(&l->admission, i, runner);
   for (struct rn_desk *d = l->desks; d < l->desks + 2; d++) {
     rn_desk_init(d, &l->admission);
+    d->method = (uint32_t)(d - l->desks);
     for (uint32_t i = 0; i < w->threads; i++)
       rn_desk_serve(d, i, has_group ? GROUP : 0, plan->places);
   }

@@ -4,6 +4,7 @@
 
 #include "apps_world.h"
 #include "quic/window.h"
+#include "rpc/client_priv.h"
 #include "wire/claim.h"
 
 #define TURNED_BACK (RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE))
@@ -121,6 +122,21 @@ TEST_WITH(an_older_claim_comes_first_and_keeps_its_place, begin_with_one_place, 
   assert_true(h->done == 1 && h->code == RPCNET_CODE_OK && waits->done == 0);
   finish();
   assert_int_equal(waits->done, 1);
+}
+
+TEST_WITH(a_claim_hears_that_others_get_places_and_is_still_granted, begin_with_one_place, stop) {
+  job(other, "app.echo", 5);
+  job(crate, "app.echo", 5);
+  const struct heard *c = claim("app.echo", 0);
+  turns(300);
+  assert_int_equal(c->call->part, PART_HEAD);
+  finish();
+  turns(150);
+  assert_true(c->call->part == PART_ITEMS && c->granted == 0);
+  finish();
+  assert_int_equal(c->granted, 1);
+  rn_rpc_client_cancel(c->call);
+  turns(10);
 }
 
 TEST_WITH(a_cancelled_claim_frees_its_place, begin_with_one_place, stop) {

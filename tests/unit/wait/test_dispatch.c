@@ -18,6 +18,7 @@ static enum worker owners[JOBS];
 static enum rn_verdict verdicts[JOBS];
 static uint32_t claims;
 static bool is_stalled;
+static struct rn_post *claimed;
 
 static int on_pick(void *ctx, struct rn_dispatch_job *job, struct rn_dispatch_choice *c) {
   const enum worker owner = owners[job - jobs];
@@ -41,6 +42,7 @@ static void on_start(void *ctx, struct rn_dispatch_job *job, const struct rn_dis
 static int on_claim(void *ctx, struct rn_post *post, struct rn_dispatch_job *job,
                     const struct rn_addr *worker, uint64_t age_ns) {
   (void)ctx, (void)job, (void)worker, (void)age_ns;
+  claimed = post;
   claims += post->key == FULL;
   return post->key == FULL ? RN_OK : RN_ERR_PROTO;
 }
@@ -105,6 +107,18 @@ TEST(the_grace_counts_from_when_the_service_went) {
   assert_int_equal(verdicts[0], RN_WAITS);
   pass(2 * SECOND);
   assert_int_equal(verdicts[0], RN_UNSERVED);
+}
+
+TEST(a_job_is_shed_only_if_its_worker_gives_places_to_others) {
+  for (uint32_t is_passed = 0; is_passed < 2; is_passed++) {
+    begin(FULL, 0);
+    rn_dispatch_end(d, &jobs[0], false);
+    jobs[0].w.deadline_ns = 102 * SECOND;
+    verdicts[0] = rn_dispatch_wait(d, &jobs[0]);
+    claimed->was_passed = is_passed;
+    pass(SECOND);
+    assert_int_equal(verdicts[0], is_passed ? RN_SHED : RN_WAITS);
+  }
 }
 
 TEST(no_grace_ends_while_a_worker_is_only_full) {

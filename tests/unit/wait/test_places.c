@@ -4,7 +4,7 @@
 #include <pthread.h>
 #include <semaphore.h>
 
-#include "wait/places.h"
+#include "wait/admission.h"
 
 #define LCORES 4u
 #define MOST   2u
@@ -89,4 +89,89 @@ TEST_WITH(threads_keep_the_limit_and_miss_no_bell, setup, NULL) {
     pthread_join(threads[i], NULL);
   assert_int_equal(too_many, 0);
   assert_int_equal(rn_places_used(&lcores[0], 0), 0);
+}
+
+/* ---- the queues of two lcores, for one slot ---- */
+
+#define MS UINT64_C(1000000)
+
+static struct rn_wheel wheel;
+static struct {
+  struct rn_admission admission;
+  struct rn_desk desk;
+  _Alignas(64) uint8_t share[1024];
+} both[2];
+static struct rn_entry *running, *shed;
+
+static void on_start(void *ctx, struct rn_entry *e) { (void)ctx, running = e; }
+static void on_end(void *ctx, struct rn_entry *e, enum rn_verdict why) {
+  (void)ctx;
+  assert_int_equal(why, RN_SHED);
+  shed = e;
+}
+static uint64_t no_rtt(void *ctx, const struct rn_entry *e) { return (void)ctx, (void)e, 0; }
+
+static int setup_queues(void **state) {
+  static const struct rn_admission_ops ops = { .start = on_start, .end = on_end, .rtt_ns = no_rtt };
+  (void)setup(state);
+  memset(both, 0, sizeof(both));
+  rn_wheel_init(&wheel, 1000 * MS);
+  for (uint32_t i = 0; i < 2; i++) {
+    struct rn_admission *a = &both[i].admission;
+    struct rn_admission_params p = { .places = lcores[i].p, .wheel = &wheel, .ops = &ops };
+    rn_share_init(both[i].share, &(struct rn_share_config){ .total = 100, .holders = 2 },
+                  &p.waiting);
+    rn_admission_init(a, &p);
+    rn_admission_runner(a, 0, (struct rn_runner){ .open_most = 9, .easy = 9, .places = 1 });
+    rn_admission_open(a, 0, true);
+    rn_desk_init(&both[i].desk, a);
+    rn_desk_serve(&both[i].desk, 0, 0, 0);
+  }
+  return 0;
+}
+
+static void pass(uint32_t ms) {
+  for (uint32_t i = 0; i < ms; i++) {
+    rn_wheel_fire(&wheel, rn_wheel_now(&wheel) + MS);
+    if (rn_admission_is_due(&both[i % 2].admission))
+      (void)rn_admission_feed(&both[i % 2].admission);
+  }
+}
+
+/* The call has a second. */
+static void come(struct rn_entry *e, uint32_t lcore_idx, uint32_t client) {
+  const uint64_t now_ns = rn_wheel_now(&wheel);
+  *e = (struct rn_entry){
+    .desk = &both[lcore_idx].desk,
+    .w = { .since_ns = now_ns, .deadline_ns = now_ns + 1000 * MS, .client = client }
+  };
+  if (rn_admission_call(e->desk->admission, e) == RN_PLACED)
+    running = e;
+  pass(10);
+}
+
+static struct rn_entry *next_job(void) {
+  rn_admission_leave(running->desk->admission, running);
+  pass(10);
+  return running;
+}
+
+TEST_WITH(a_newcomer_waits_for_one_job_of_a_batch_on_another_lcore, setup_queues, NULL) {
+  static struct rn_entry calls[3];
+  come(&calls[0], 0, 0);
+  come(&calls[1], 0, 0);
+  come(&calls[2], 1, 0);
+  assert_ptr_equal(next_job(), &calls[2]);
+  assert_ptr_equal(next_job(), &calls[1]);
+}
+
+TEST_WITH(a_call_is_shed_only_if_another_lcore_has_used_its_slot, setup_queues, NULL) {
+  static struct rn_entry calls[4];
+  come(&calls[0], 0, 0);
+  come(&calls[1], 0, 1);
+  come(&calls[2], 1, 0);
+  assert_ptr_equal(next_job(), &calls[1]);
+  come(&calls[3], 1, 0);
+  pass(1000);
+  assert_ptr_equal(shed, &calls[2]);
 }

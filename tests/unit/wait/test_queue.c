@@ -75,6 +75,27 @@ TEST(clients_take_turns) {
   assert_null(rn_queue_choose(&q, &times));
 }
 
+TEST(newcomers_wait_for_one_job_of_a_batch) {
+  begin(100);
+  come("aaaa", 1, 0);
+  are_served_as("0");
+  come("bc", 0, 0);
+  are_served_as("4");
+  come("d", 0, 0); /* the batch has waited for a whole job by now */
+  are_served_as("5162");
+  come("a", 2, 0);
+  are_served_as("73");
+}
+
+TEST(a_quick_call_keeps_its_turn_beside_jobs_that_outlast_its_deadline) {
+  begin(100);
+  come("aaaaaaa", 0, 0);
+  are_served_as("0");
+  come("b", 0, 90 * MS);
+  pass(40 * MS);
+  are_served_as("71");
+}
+
 TEST(a_client_keeps_its_turn_if_a_call_gives_up) {
   begin(100);
   come("aba", 0, 0);
