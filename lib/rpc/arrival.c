@@ -37,7 +37,7 @@ bool arrival_doubt(const struct rn_rpc_server *v, const struct rn_quic_stream *s
   x->has &= ~RN_HAS_CALLER;
   x->caller_names = NULL;
   x->caller_names_bytes = 0;
-  return true;
+  return x->caller_addr.port != 0 || x->caller_key == 0; /* else a proxy has named nobody */
 }
 
 /* Makes the peer the caller, unless x has one that was believed. */
@@ -205,6 +205,7 @@ bool rn_rpc_server_knows(const struct rn_rpc_server *v, const char *method, size
 
 void arrival_complete(const struct rn_rpc_server *v, struct rn_rpc_arrival *a) {
   a->relayed = (a->context.has & RN_HAS(CALLER_ADDR)) != 0;
+  a->from_proxy = a->context.caller_addr.family != 0;
   a->begun_ns = server_now(v);
   fill_caller(a->s, &a->context);
 }
@@ -215,6 +216,7 @@ void arrival_of(const struct rn_call *c, enum rn_handler_kind kind, const char *
   a->kind = kind;
   a->forwarded = false;
   a->relayed = call_has_context(c) && (c->context.has & RN_HAS(CALLER_ADDR)) != 0;
+  a->from_proxy = slow_is_relayed(c);
   a->meter_idx = c->meter_idx;
   a->s = c->s;
   a->method = method != NULL ? method : "";

@@ -16,6 +16,7 @@ struct rn_rpc_arrival {
   enum rn_handler_kind kind;
   bool forwarded;     /* the diversion takes it */
   bool relayed;       /* the caller in `context` is the word of a trusted director */
+  bool from_proxy;    /* the peer has named another caller, believed or not */
   uint16_t meter_idx; /* of the method; RN_METER_OTHER if it is forwarded or unknown */
   struct rn_quic_stream *s;
   const char *method; /* as received: any bytes, no NUL at the end. Empty: it was not read */

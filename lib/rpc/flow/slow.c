@@ -105,8 +105,8 @@ bool rn_gauge_is_stalled(const struct rn_rpc_server *v, const struct rn_quic_con
 /* ---- calls ---- */
 
 bool slow_is_relayed(const struct rn_call *c) {
-  /* An address counts even if it was not believed. */
-  return call_has_context(c) && (c->context.caller_addr.family != 0 || c->context.caller_key != 0);
+  /* An address counts even if it was not believed. A caller key alone makes no proxy. */
+  return call_has_context(c) && c->context.caller_addr.family != 0;
 }
 
 static enum rn_reason verdict_on(struct rn_call *c, bool others_wait) {

@@ -155,7 +155,7 @@ static void call_init(struct fwd_call *k, struct rn_forward *f, struct rn_forwar
   k->bare_items = (a->context.has & RN_HAS(BARE_ITEMS)) != 0 && a->kind == RN_HANDLER_STREAMING;
   k->has_standby = (a->context.has & RN_HAS(STANDBY)) != 0;
   k->resends = (a->context.has & RN_HAS(ATTEMPTS)) != 0;
-  k->relayed = a->relayed || k->caller_key != 0;
+  k->relayed = a->from_proxy;
   k->repeats = route->cfg->idempotent && route->tries > 1;
   k->may_have_run = k->counted = k->has_empty = k->has_flow = false;
   k->request = REQUEST_PARTIAL;

@@ -248,8 +248,6 @@ TEST_WITH(a_batch_leaves_buffers_and_a_turn_to_another_user, setup, finish) {
   submit_with(lone, 16000, of_user(2));
   const uint32_t batch_key = seen.context.caller_key;
   succeeds(&jobs[0]);
-  assert_int_equal(seen.context.caller_key, batch_key);
-  succeeds(&jobs[1]);
   assert_int_not_equal(seen.context.caller_key, batch_key);
   succeeds(lone);
 }
@@ -258,15 +256,19 @@ TEST_WITH(a_batch_leaves_buffers_and_a_turn_to_another_user, setup, finish) {
 
 struct feeder {
   bool within_item, trickles, is_wanted, has_call;
+  struct rn_context context;
 };
 
 /* A client opens a stream. Only the worker knows whether others wait. Returns after how many
  * seconds the director has ended the stream; 0: it has not. */
 static uint32_t seconds_of(struct feeder f) {
-  static const uint8_t head[] = "\0\4\0\0\0feed";
+  static const uint8_t head[] = "\4\0\0\0feed";
+  uint8_t block[32];
+  const size_t block_bytes = rn_context_put(&f.context, block, sizeof(block));
   struct rn_quic_stream *s = NULL;
   assert_int_equal(rn_quic_stream_open(world->conn, &s), RN_OK);
   rn_quic_stream_own(s, &rn_quic_stream_ignored, NULL);
+  assert_int_equal(rn_quic_stream_write(s, block, block_bytes, false), RN_OK);
   assert_int_equal(rn_quic_stream_write(s, head, sizeof(head) - 1, false), RN_OK);
   run_ms(100);
   if (f.within_item)
@@ -294,6 +296,15 @@ TEST_WITH(only_a_client_that_stalls_within_an_item_loses_a_wanted_slot, setup, f
       seconds_of((struct feeder){ .within_item = true, .trickles = true, .is_wanted = true }), 0);
   assert_in_range(seconds_of((struct feeder){ .within_item = true, .is_wanted = true }), 5, 9);
   assert_int_equal(rn_rpc_server_stats(world->dir.server)->slow_callers, 1);
+}
+
+TEST_WITH(a_stall_is_excused_for_a_proxy_but_not_for_a_caller_key, setup, finish) {
+  struct feeder f = { .within_item = true, .is_wanted = true, .context = of_user(1) };
+  f.context.has |= RN_HAS(CALLER_ADDR);
+  f.context.caller_addr.family = 4;
+  assert_int_equal(seconds_of(f), 0);
+  f.context = of_user(1);
+  assert_in_range(seconds_of(f), 5, 9);
 }
 
 TEST_WITH(a_client_does_not_lose_a_slot_to_the_claim_for_its_own_call, setup, finish) {

@@ -163,10 +163,15 @@ static void on_reset(void *owner, struct rn_quic_stream *s, uint64_t code) {
   ((struct caller *)owner)->reset = code;
 }
 
+#define OWN_KEY UINT32_MAX /* of a client that is no proxy */
+
 /* key 0: a direct call. params SIZE_MAX: a streaming one. */
 static struct caller *begin(const char *method, uint32_t key, size_t params) {
   static const struct rn_quic_stream_events events = { .data = on_bytes, .reset = on_reset };
-  const struct rn_context x = { .has = key != 0 ? RN_HAS(CALLER_KEY) : 0, .caller_key = key };
+  const struct rn_context x = { .has = (key != 0 ? RN_HAS(CALLER_KEY) : 0) |
+                                       (key != 0 && key != OWN_KEY ? RN_HAS(CALLER_ADDR) : 0),
+                                .caller_addr.family = 4,
+                                .caller_key = key };
   const size_t name_bytes = strlen(method);
   struct caller *k = &callers[opened++];
   uint8_t head[64];
@@ -239,6 +244,13 @@ TEST_WITH(a_stall_within_an_item_ends_after_others_have_waited_5_s, setup, leave
   assert_true(was_told(k, RN_REASON_STALLED));
 }
 
+TEST_WITH(a_caller_key_excuses_no_stall, setup, leave) {
+  struct caller *k = upload(OWN_KEY);
+  sends(k, ITEM / 2);
+  assert_int_equal(keeps_slot(k, 0, true), 5);
+  assert_int_equal(keeps_slot(begin("job", OWN_KEY, LARGE), 0, true), 5);
+}
+
 TEST_WITH(a_message_may_wait_for_other_calls_of_its_client, setup, leave) {
   struct caller *k = upload(0);
   const struct caller *other = upload(0);
@@ -266,6 +278,7 @@ TEST_WITH(a_worker_only_tells_the_first_hop_that_others_wait, setup, leave) {
   assert_int_equal(keeps_slot(k, 0, false), ALWAYS);
   assert_int_equal(keeps_slot(k, 0, true), ALWAYS);
   assert_int_equal(rn_quic_stream_allowed(k->s) - credit, 2 * ALWAYS);
+  assert_int_equal(rn_rpc_server_stats(k->served->v)->callers_ignored, 0);
   assert_false(rn_call_is_stalled(k->served));
 }
 
@@ -276,7 +289,7 @@ TEST_WITH(a_request_keeps_the_least_rate_while_others_wait, setup, leave) {
   assert_true(was_told(&callers[2], RN_REASON_TOO_SLOW));
 }
 
-TEST_WITH(a_key_does_not_let_half_a_request_keep_its_slot_for_ever, setup, leave) {
+TEST_WITH(half_a_request_of_a_proxy_does_not_keep_its_slot_for_ever, setup, leave) {
   struct caller *k = begin("job", 7, LARGE);
   assert_int_equal(keeps_slot(k, 10, true), ALWAYS);
   assert_int_equal(keeps_slot(k, 10, true), 35 - ALWAYS);
