@@ -87,6 +87,8 @@ void rn_cluster_changed(struct rn_cluster *c, struct rn_member *member, unsigned
     c->io->event(c->app, RN_CLUSTER_MOVED, member);
   if (changes & RN_MEMBER_REFUTE)
     c->io->event(c->app, RN_CLUSTER_REFUTED, member);
+  if (changes == RN_MEMBER_INCARNATION && member->state == RN_SWIM_LEFT && c->io->lingers != NULL)
+    c->io->lingers(c->app, member);
 }
 
 static void on_gone(void *app, struct rn_member *m) {
@@ -322,6 +324,17 @@ void rn_cluster_leave(struct rn_cluster *c, uint64_t now_ns) {
   rn_cluster_changed(c, rn_members_self(c->members), RN_MEMBER_STATE);
   for (uint32_t i = 0; i < c->watch_count; i++)
     rn_round_address(c, &c->watches[i].member->about->addr, now_ns);
+}
+
+/* The news goes to every member, so it comes less often in a large cluster: each 20 s at 10,000. */
+#define LINGER_MEMBER_NS (SECOND_NS / 500)
+
+void rn_cluster_linger(struct rn_cluster *c, uint64_t now_ns) {
+  struct rn_member *me = rn_members_self(c->members);
+  if (!c->left || now_ns - me->since_ns < rn_members_count(c->members) * LINGER_MEMBER_NS)
+    return;
+  rn_members_leave(c->members, now_ns);
+  rn_cluster_changed(c, me, RN_MEMBER_INCARNATION);
 }
 
 /* ---- time ---- */

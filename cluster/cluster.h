@@ -80,6 +80,8 @@ struct rn_cluster_io {
   void (*answer)(void *app, uint64_t request, const uint8_t *msg, size_t len);
   /* *member already has its new values. */
   void (*event)(void *app, enum rn_cluster_event_type type, const struct rn_member *member);
+  /* The member has called rn_cluster_linger. May be NULL. */
+  void (*lingers)(void *app, const struct rn_member *member);
 };
 
 struct rn_cluster_stats {
@@ -179,6 +181,8 @@ void rn_cluster_move(struct rn_cluster *c, const struct rn_addr *addr, uint64_t 
 /* Makes this node Left. The members that it watches are told at once. The rounds go on, and tell
  * the other members. */
 void rn_cluster_leave(struct rn_cluster *c, uint64_t now_ns);
+/* Tells the members that this node, which has left, still finishes calls. Call it each second. */
+void rn_cluster_linger(struct rn_cluster *c, uint64_t now_ns);
 
 /* The membership table; valid as long as c. */
 const struct rn_members *rn_cluster_members(const struct rn_cluster *c);

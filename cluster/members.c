@@ -460,6 +460,8 @@ static unsigned int change(struct rn_members *m, struct rn_member *member,
     index_addr(m, member);
   if (u->incarnation > member->incarnation) {
     set_incarnation(m, member, u->incarnation);
+    if (u->state == RN_SWIM_LEFT) /* it still drains, so it is not buried yet */
+      member->since_ns = now_ns;
     changes |= RN_MEMBER_INCARNATION;
   }
   if (source != RN_MEMBER_HEARSAY)
@@ -608,8 +610,6 @@ void rn_members_rise(struct rn_members *m, uint64_t by) {
 }
 
 void rn_members_leave(struct rn_members *m, uint64_t now_ns) {
-  if (m->left)
-    return;
   m->left = true;
   raise_own_incarnation(m, m->self->incarnation);
   set_state(m, m->self, RN_SWIM_LEFT, now_ns);

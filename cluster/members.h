@@ -194,7 +194,7 @@ bool rn_members_move(struct rn_members *m, const struct rn_addr *addr, uint64_t 
 /* Raises this node's incarnation by `by`. Peers need not be told. Does nothing after
  * rn_members_leave, or close to the highest incarnation. */
 void rn_members_rise(struct rn_members *m, uint64_t by);
-/* Makes this node Left, at a higher incarnation. After that it no longer refutes. */
+/* Makes this node Left, each time at a higher incarnation. After that it no longer refutes. */
 void rn_members_leave(struct rn_members *m, uint64_t now_ns);
 
 /* Removes the members that failed or left before before_ns. */

@@ -58,6 +58,18 @@ static void renew(struct rn_departures *d, const struct rn_offer *last, uint64_t
       at->at_ns = now_ns;
 }
 
+static void note_gone(struct rn_departures *d, const struct rn_offer *last, uint64_t now_ns) {
+  if (!are_equal(last, &no_offer))
+    renew(d, last, now_ns);
+  remember(d, (struct rn_departure){ *last, no_offer, now_ns });
+}
+
+void rn_departures_await(struct rn_departures *d, const char *offer, size_t offer_bytes,
+                         uint64_t now_ns) {
+  const struct rn_offer last = rn_offer_read(offer, offer_bytes);
+  note_gone(d, &last, now_ns);
+}
+
 void rn_departures_note(struct rn_departures *d, const struct rn_worker_set *before,
                         const struct rn_worker_set *after, uint64_t now_ns) {
   for (uint32_t i = 0; before != NULL && i < before->count; i++) {
@@ -66,10 +78,10 @@ void rn_departures_note(struct rn_departures *d, const struct rn_worker_set *bef
       continue;
     const struct rn_bal_worker *is =
         after != NULL ? usable_at(after, rn_worker_set_find(after, was->key)) : NULL;
-    if (is == NULL && !are_equal(&was->offer, &no_offer))
-      renew(d, &was->offer, now_ns);
-    if (is == NULL || has_shrunk(&was->offer, &is->offer))
-      remember(d, (struct rn_departure){ was->offer, is != NULL ? is->offer : no_offer, now_ns });
+    if (is == NULL)
+      note_gone(d, &was->offer, now_ns);
+    else if (has_shrunk(&was->offer, &is->offer))
+      remember(d, (struct rn_departure){ was->offer, is->offer, now_ns });
   }
 }
 

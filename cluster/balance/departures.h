@@ -22,6 +22,11 @@ struct rn_departures {
 void rn_departures_note(struct rn_departures *d, const struct rn_worker_set *before,
                         const struct rn_worker_set *after, uint64_t now_ns);
 
+/* A worker that has left counts as gone from now on, for example because it still drains. offer is
+ * the value of its RN_OFFER_TAG, or empty. */
+void rn_departures_await(struct rn_departures *d, const char *offer, size_t offer_bytes,
+                         uint64_t now_ns);
+
 /* When a worker last stopped offering the method; 0: not within RN_DEPARTURES_KEPT_NS. A worker
  * that never said what it has counts for every method, but only while `present` has no usable
  * worker. The result is now_ns if one worker has stopped, but a present one offers the method. */

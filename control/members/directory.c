@@ -27,6 +27,8 @@
 #define EMPTY_NS UINT64_C(5000000000)
 /* A director that has just started, and knows no worker, turns clients away for this long. */
 #define STARTING_NS UINT64_C(3000000000)
+/* WORKER_AWAY leaves the rest of a ring to messages that matter more. */
+#define AWAY_IN_RING 48u
 
 _Static_assert(RN_CONFIG_ROUTES_MAX < RN_ROUTES_MAX, "one more for get_worker");
 
@@ -38,6 +40,7 @@ struct rn_directory {
   uint32_t route_count;
   uint32_t get_worker; /* RN_ROUTE_NONE: is not served */
   bool changed;
+  bool is_fresh;          /* the lcores have just started, and have seen no member go */
   uint64_t hold_until_ns; /* until then we learn the members, and make no snapshots */
   uint64_t not_before_ns; /* of the next refresh by a tick; at least hold_until_ns */
   uint64_t refresh_ns;    /* the longer pause of a large cluster, which delays no sending */
@@ -196,12 +199,30 @@ static void mark(struct rn_directory *d, uint32_t route) {
 
 void rn_directory_changed(struct rn_directory *d) { d->changed = true; }
 
+void rn_directory_await(struct rn_directory *d, const struct rn_member *member) {
+  const struct rn_msg_worker_away m = { 0 };
+  const struct rn_tags *tags = &member->about->tags;
+  for (uint32_t i = 0; i < d->node->topo.lcore_count; i++) {
+    if (rn_ring_used(&d->node->lcores[i].to) < AWAY_IN_RING)
+      (void)rn_node_try(d->node, i, RN_MSG_WORKER_AWAY, &m, tags, sizeof(*tags));
+  }
+}
+
+static void await_absent(struct rn_directory *d, const struct rn_members *m) {
+  d->is_fresh = false;
+  for (uint32_t i = 0; i < rn_members_count(m); i++) {
+    if (rn_members_at(m, i)->state >= RN_SWIM_FAILED)
+      rn_directory_await(d, rn_members_at(m, i));
+  }
+}
+
 void rn_directory_serving(struct rn_directory *d, uint64_t now_ns, uint64_t hold_ns) {
   for (uint32_t r = 0; r < d->route_count; r++)
     mark(d, r);
   rn_worker_list_resend(&d->list);
   rn_director_list_resend(&d->directors);
   d->starting_until_ns = now_ns + STARTING_NS;
+  d->is_fresh = hold_ns == 0;
   d->changed = true;
   d->retry_ns = 0;
   d->keep_until_ns = now_ns + KEEP_HOLDS * hold_ns;
@@ -275,6 +296,8 @@ static uint64_t pause_ns(const struct rn_members *m) {
 void rn_directory_tick(struct rn_directory *d, const struct rn_members *m, uint64_t now_ns) {
   if (now_ns < d->not_before_ns || d->node->state != RN_NODE_SERVING)
     return;
+  if (d->is_fresh)
+    await_absent(d, m);
   if (d->starting_until_ns != 0 && now_ns >= d->starting_until_ns) {
     d->starting_until_ns = 0;
     d->changed = true;

@@ -244,7 +244,15 @@ static void on_event(void *app, enum rn_cluster_event_type type, const struct rn
   log_event(g, type, member, rn_cluster_partition(g->cluster));
 }
 
-static const struct rn_cluster_io io = { .ask = on_ask, .answer = on_answer, .event = on_event };
+static void on_lingers(void *app, const struct rn_member *member) {
+  const struct rn_membership *g = app;
+  if (g->directory != NULL && is_serving(g))
+    rn_directory_await(g->directory, member);
+}
+
+static const struct rn_cluster_io io = {
+  .ask = on_ask, .answer = on_answer, .event = on_event, .lingers = on_lingers
+};
 
 /* ---- seeds ---- */
 

@@ -36,11 +36,15 @@ static void tell_parent(const struct rn_node *n, uint64_t within_ns) {
   (void)rn_node_tell(n, RN_PARENT_DRAINING, (uint32_t)(within_ns / RN_NS_PER_MS));
 }
 
+static struct rn_cluster *cluster_of(const struct rn_node *n) {
+  return n->gossip != NULL ? rn_membership_cluster(n->gossip) : NULL;
+}
+
 /* ---- how long a drain may take ---- */
 
 /* The longest drain time of this node's services, and for a director of all in its cluster. */
 static uint64_t declared_ns(struct rn_node *n) {
-  const struct rn_cluster *c = n->gossip != NULL ? rn_membership_cluster(n->gossip) : NULL;
+  const struct rn_cluster *c = cluster_of(n);
   uint64_t longest_ns = rn_apps_drain_ns(n->apps);
   if (c == NULL || !n->cfg->director.enabled)
     return longest_ns;
@@ -66,7 +70,7 @@ static void set_timeout(struct rn_node *n, uint64_t ns) {
 }
 
 static void tell_directors(struct rn_node *n) {
-  const struct rn_cluster *c = n->gossip != NULL ? rn_membership_cluster(n->gossip) : NULL;
+  const struct rn_cluster *c = cluster_of(n);
   const uint64_t ns = rn_config_drain_ns(RN_CONFIG_AUTO_NS, rn_apps_drain_ns(n->apps));
   const bool is_usual = ns == rn_config_drain_ns(RN_CONFIG_AUTO_NS, 0);
   const uint32_t seconds = is_usual ? 0 : (uint32_t)((ns + RN_NS_PER_S - 1) / RN_NS_PER_S);
@@ -85,13 +89,15 @@ static void drain_second(struct rn_node *n, uint64_t now_ns) {
     tell_directors(n);
   else if (n->drain.phase != RN_DRAIN_OVER && ns > n->drain.timeout_ns)
     set_timeout(n, ns);
+  if (n->drain.phase == RN_DRAIN_FINISHING && cluster_of(n) != NULL)
+    rn_cluster_linger(cluster_of(n), now_ns);
 }
 
 /* ---- the drain ---- */
 
 /* Tells the lcores to refuse new calls. An lcore whose ring is full is told in a later tick. */
 static void tell_lcores(struct rn_node *n) {
-  const struct rn_msg_ctl_drain m = { n->drain.timeout_ns };
+  const struct rn_msg_ctl_drain m = { 0 };
   for (uint32_t i = 0; n->state != RN_NODE_NONE && i < n->topo.lcore_count; i++) {
     const uint32_t bit = 1u << i;
     if ((n->drain.untold & bit) != 0 && rn_node_try(n, i, RN_MSG_CTL_DRAIN, &m, NULL, 0) == RN_OK)

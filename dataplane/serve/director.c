@@ -53,6 +53,7 @@ int rn_director_init(void *mem, const struct rn_module_env *env, void *shared,
                              .places = (struct place *)(void *)(base + l.places),
                              .memory = base + l.memory,
                              .wheel = rn_quic_wheel(env->quic),
+                             .started_ns = rn_wheel_now(rn_quic_wheel(env->quic)),
                              .get_worker = get_worker_handler };
   env->rand(NULL, (uint8_t *)&d->seed, sizeof(d->seed));
   rn_share_init(base + l.share,
@@ -101,8 +102,30 @@ static int adopt(struct rn_director *d, struct place *p, uint64_t *adopted) {
 uint64_t rn_director_gone_ns(const struct rn_director *d, uint32_t place, const char *method,
                              size_t len) {
   const struct place *p = &d->places[place];
-  return rn_departures_gone_ns(&p->departures, rn_worker_set(p->bal), method, len,
-                               rn_wheel_now(d->wheel));
+  const struct rn_worker_set *present = rn_worker_set(p->bal);
+  const uint64_t now_ns = rn_wheel_now(d->wheel);
+  const uint64_t gone_ns = rn_departures_gone_ns(&p->departures, present, method, len, now_ns);
+  const bool is_new = now_ns - d->started_ns < d->cfg->grace_ns;
+  return gone_ns == 0 && is_new && (present == NULL || present->count == 0) ? d->started_ns
+                                                                            : gone_ns;
+}
+
+bool rn_director_read_away(const struct rn_msg *m, struct rn_tags *out) {
+  memcpy(out, m->tail, sizeof(*out));
+  return m->tail_bytes == sizeof(*out) && rn_tags_check(out) == RN_OK;
+}
+
+static int await_worker(struct rn_director *d, const struct rn_msg *m) {
+  struct rn_tags tags;
+  struct rn_bin_str offer = { "", 0 };
+  if (!rn_director_read_away(m, &tags))
+    return RN_ERR_CORRUPT;
+  (void)rn_tags_get(&tags, (struct rn_bin_str){ RN_OFFER_TAG, strlen(RN_OFFER_TAG) }, &offer);
+  for (struct place *p = d->places; p < d->places + d->opened; p++) {
+    if (rn_tags_match(&tags, &p->cfg.tags))
+      rn_departures_await(&p->departures, offer.p, offer.len, rn_wheel_now(d->wheel));
+  }
+  return RN_OK;
 }
 
 /* Pieces come in order, because the ring keeps their order. A new version starts at offset 0. The
@@ -186,6 +209,8 @@ static void tell_workers(struct rn_director *d) {
 }
 
 static int message(void *self, const struct rn_msg *m) {
+  if (m->type == RN_MSG_WORKER_AWAY)
+    return await_worker(self, m);
   int err = rn_director_take(self, &m->workers, m->tail, m->tail_bytes);
   tell_workers(self);
   return err;
@@ -214,7 +239,7 @@ const struct rn_module rn_module_director = {
   .shared_bytes = rn_director_shared_bytes,
   .footprint = rn_director_footprint,
   .init = init,
-  .messages = RN_MODULE_WANTS(WORKERS),
+  .messages = RN_MODULE_WANTS(WORKERS) | RN_MODULE_WANTS(WORKER_AWAY),
   .message = message,
   .prepare = prepare,
   .configure = configure,

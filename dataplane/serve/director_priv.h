@@ -63,6 +63,7 @@ struct rn_director {
   struct rn_share *lease_share;    /* by connection */
   uint64_t lease_head, lease_tail; /* given out at head, ended at tail */
   struct rn_wheel *wheel;
+  uint64_t started_ns;
   struct rn_timer lease_timer; /* set while there are leases: the end of the oldest */
   uint64_t seed;               /* for lease_head_idx */
   struct rn_director_stats stats;

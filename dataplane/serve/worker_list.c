@@ -7,7 +7,7 @@
 #include "cluster/balance/departures.h"
 #include "cluster/balance/routes.h"
 #include "cluster/balance/worker_set.h"
-#include "dataplane/module.h"
+#include "dataplane/serve/director.h"
 #include "util/err.h"
 #include "wire/worker_list.h"
 
@@ -58,8 +58,8 @@ struct worker_list {
   bool changed;     /* a place has the next version */
   uint32_t used;    /* places from here on were never used */
   uint32_t next;    /* where to look first: lists keep their order */
-  uint64_t departure_count;
-  struct departure departures[RN_DEPARTURES]; /* a ring */
+  uint64_t started_ns;
+  struct departure departures[RN_DEPARTURES];
   struct place places[NUMBERS];
   struct rn_listed_worker workers[NUMBERS];
   struct watcher watchers[]; /* PER_CONN for each connection */
@@ -93,16 +93,25 @@ static void put_behind(struct worker_list *l, struct watcher *w) {
     run_soon(l, 0);
 }
 
+/* The last departure of a worker with the watcher's tags; NULL: none. */
+static const struct departure *departure_for(const struct worker_list *l, const struct watcher *w) {
+  const struct departure *last = NULL;
+  for (const struct departure *d = l->departures; d < l->departures + RN_DEPARTURES; d++) {
+    if (d->at_ns > (last != NULL ? last->at_ns : 0) && rn_tags_match(&d->tags, &w->tags))
+      last = d;
+  }
+  return last;
+}
+
 static void put_departure(const struct worker_list *l, const struct watcher *w,
                           struct rn_bin_writer *out) {
-  for (uint64_t back = 1; back <= l->departure_count && back <= RN_DEPARTURES; back++) {
-    const struct departure *d = &l->departures[(l->departure_count - back) % RN_DEPARTURES];
-    const uint64_t age_ns = rn_quic_now(l->env->quic) - d->at_ns;
-    if (age_ns < RN_DEPARTURES_KEPT_NS && rn_tags_match(&d->tags, &w->tags)) {
-      rn_bin_put_u32(out, (uint32_t)(age_ns / 1000000));
-      rn_worker_list_put_tags(out, &d->tags);
-      return;
-    }
+  static const struct rn_tags unknown;
+  const struct departure *d = departure_for(l, w);
+  const uint64_t age_ns = rn_quic_now(l->env->quic) - (d != NULL ? d->at_ns : l->started_ns);
+  if (d != NULL ? age_ns < RN_DEPARTURES_KEPT_NS
+                : l->used == 0 && age_ns < l->env->topo->config.director.grace_ns) {
+    rn_bin_put_u32(out, (uint32_t)(age_ns / 1000000));
+    rn_worker_list_put_tags(out, d != NULL ? &d->tags : &unknown);
   }
 }
 
@@ -254,12 +263,40 @@ static uint32_t place_for(struct worker_list *l, uint64_t key) {
   return free_place;
 }
 
+/* Replaces the departure with the same tags, or else the oldest. */
+static void note_departure(struct worker_list *l, const struct rn_tags *tags) {
+  struct departure *to = l->departures;
+  for (struct departure *d = to; d < l->departures + RN_DEPARTURES && !rn_tags_eq(&to->tags, tags);
+       d++)
+    to = d->at_ns < to->at_ns || rn_tags_eq(&d->tags, tags) ? d : to;
+  *to = (struct departure){ rn_quic_now(l->env->quic), *tags };
+}
+
+/* The watchers get COMPLETE again, unless an equal worker serves them. */
+static int await_worker(struct worker_list *l, const struct rn_msg *m) {
+  struct rn_tags tags;
+  if (!rn_director_read_away(m, &tags))
+    return RN_ERR_CORRUPT;
+  for (uint32_t i = 0; i < l->used; i++) {
+    if (l->places[i].key != 0 && rn_tags_eq(&l->workers[i].tags, &tags))
+      return RN_OK;
+  }
+  note_departure(l, &tags);
+  for (struct rn_list *n = l->all.next; n != &l->all; n = n->next) {
+    struct watcher *w = RN_LIST_ENTRY(n, struct watcher, all_node);
+    if (w->complete && rn_tags_match(&tags, &w->tags)) {
+      w->complete = false;
+      put_behind(l, w);
+    }
+  }
+  return RN_OK;
+}
+
 /* tag_count: of the worker from now on. */
 static void change(struct worker_list *l, struct place *p, uint64_t key, uint16_t tag_count) {
   const struct rn_tags *before = &l->workers[p - l->places].tags;
   if (p->key != 0 && (key == 0 || tag_count < before->count))
-    l->departures[l->departure_count++ % RN_DEPARTURES] =
-        (struct departure){ rn_quic_now(l->env->quic), *before };
+    note_departure(l, before);
   p->key = key;
   p->changed = l->version + 1;
   l->changed = true;
@@ -299,6 +336,8 @@ static int message(void *self, const struct rn_msg *m) {
     end_all(l);
     return RN_OK;
   }
+  if (m->type == RN_MSG_WORKER_AWAY)
+    return await_worker(l, m);
   l->lists += m->worker_list.first != 0;
   while (r.at < r.len) {
     struct rn_listed_worker worker;
@@ -324,6 +363,7 @@ static int init(void *self, const struct rn_module_env *env, void *shared) {
   struct worker_list *l = self;
   (void)shared;
   l->env = env;
+  l->started_ns = rn_quic_now(env->quic);
   l->handler = (struct rn_handler){ .name = RN_ROUTE_WORKER_LIST,
                                     .kind = RN_HANDLER_STREAMING,
                                     .open = on_open,
@@ -351,7 +391,8 @@ const struct rn_module rn_module_worker_list = {
   .name = "worker_list",
   .footprint = footprint,
   .init = init,
-  .messages = RN_MODULE_WANTS(WORKER_LIST) | RN_MODULE_WANTS(CTL_DRAIN),
+  .messages =
+      RN_MODULE_WANTS(WORKER_LIST) | RN_MODULE_WANTS(WORKER_AWAY) | RN_MODULE_WANTS(CTL_DRAIN),
   .message = message,
   .configure = configure,
   .publish = publish,

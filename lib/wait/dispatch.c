@@ -368,6 +368,8 @@ static bool step(struct rn_line *l) {
     c = (struct rn_dispatch_choice){ .d = d, .job = job, .line = l, .claims = true };
     (void)d->p.ops->pick(d->p.ctx, job, &c);
   }
+  if (job->gone_ns > l->alive_ns && job->gone_ns < now_ns) /* its worker has drained until then */
+    l->alive_ns = job->gone_ns;
   if ((err == RN_ERR_AGAIN || err == RN_ERR_NOENT) && !is_unserved(l, job))
     return false;
   on_refuse(w, RN_UNSERVED);

@@ -234,7 +234,7 @@ def worker_stutters(s):
 
 @fault("NoWorker", "director", "page", also=["CallsFail"])
 def route_has_wrong_tags(s):
-    with configured(s.director, director={"routes": [{"method": "echo", "tags": {"role": "nobody"}}]}):
+    with configured(s.director, director={"routes": [{"method": "echo", "tags": {"role": "nobody"}}], "grace": "10ms"}):
         yield
 
 

@@ -38,7 +38,8 @@ class Rig:
         self.workers = [world.add(f"worker{i}", limits=None) for i in (1, 2)]
         self.nodes, seeds = self.directors + self.workers, [d.addr for d in self.directors]
         routes = [{"method": m, "tags": {"role": "worker"}} for m in ("reverse", "count_stream")]
-        routes.append({"method": "lonely", "tags": {"role": "nobody"}})
+        lonely = [{"method": "lonely", "tags": {"role": "nobody"}}]
+        self.lonely = world.add("lonely", cluster={"enabled": True}, director={"enabled": True, "routes": lonely, "grace": "10ms"})
         for node in self.directors:
             node.configure(director={"enabled": True, "routes": routes})
         for node in self.nodes:
@@ -80,7 +81,7 @@ def on_terminal(*command):
 
 
 def failures_reach_the_shell(rig):
-    worker, director = rig.workers[0].addr, rig.directors[0].addr
+    worker, director = rig.workers[0].addr, rig.lonely.addr
     for words, out in (([worker, "no_such", "x"], b""), ([director, "lonely", "x"], b""), ([worker, "err_stream", "a", "ERR", "b"], b"a\nb\n")):
         got = shell(CALL, "--stream", *words)
         check(got[:2] == (1, out) and got[2].count(b"Error processing request") == 1, f"{words}: {got}")
@@ -109,7 +110,7 @@ def escapes_reach_no_terminal(rig):
 
 def refusals_have_not_run(rig):
     """The method `fail` is a handler that answers with a director's words."""
-    for node, method, params, words, ran in ((rig.directors[0], "lonely", b"", "No workers available", False),
+    for node, method, params, words, ran in ((rig.lonely, "lonely", b"", "No workers available", False),
                                              (rig.workers[0], "no_such", b"", "Unknown method: no_such", False),
                                              (rig.workers[0], "fail", b"No workers available", "available (said by the handler)", True)):
         with rpcnet.Client(node.addr, server_name="localhost") as client:

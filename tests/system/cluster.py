@@ -55,9 +55,9 @@ def three(world):
     return nodes
 
 
-def director(world, workers, **route):
+def director(world, workers, grace="60s", **route):
     routes = [{"method": "echo", "tags": {"role": "worker"}, "timeout": f"{timely(10)}s", **route}]
-    first = start(world, "director", role="director", director={"enabled": True, "routes": routes})
+    first = start(world, "director", role="director", director={"enabled": True, "routes": routes, "grace": grace})
     nodes = [start(world, f"w{i}", [first]) for i in range(workers)]
     until(lambda: len(workers_of(first)) == workers and first.total("pool", "conns_ready") >= workers, PATIENCE_S, "the director has its workers")
     return first, nodes
@@ -483,8 +483,8 @@ def one_lcore_reaches_both_of_a_worker(world):
 
 @case
 def nobody_there_is_said_at_once(world):
-    """Without workers each call gets an error at once. With the first worker calls succeed."""
-    first, _ = director(world, 0)
+    """Without workers, and after the grace, each call gets an error at once. With the first worker calls succeed."""
+    first, _ = director(world, 0, grace="10ms")
     r = result(client(world, first, 2, 100))
     check(r["errors"] > 0 and r["calls"] == 0, f"{r['calls']} calls, {r['errors']} errors")
     other = start(world, "other", [first], role="other")
@@ -501,7 +501,7 @@ def call_all_asks_everybody(world):
     """A call to every worker returns an answer from each. A dead worker gives an error within the
     route's timeout, and the others answer. Other methods are forwarded."""
     every = [{"method": "echo", "call_all": True, "timeout": "2s" if TIMED else "30s"}, {"method": "rev*"}]
-    first = start(world, "director", role="director", director={"enabled": True, "routes": every})
+    first = start(world, "director", role="director", director={"enabled": True, "routes": every, "grace": "10ms"})
     check(ask(world, first, "echo", "x").get("error", "").endswith("No workers available"), "an answer without workers")
     nodes = [start(world, f"w{i}", [first]) for i in range(3)]
     until(lambda: len(workers_of(first)) == 3 and first.total("pool", "conns_ready") >= 3, PATIENCE_S, "the director has its workers")

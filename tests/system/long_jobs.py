@@ -45,9 +45,9 @@ def served(node):
         yield service
 
 
-def submit(node, gate):
+def submit(node, gate, method="render"):
     return node.world.place().popen(f"{BUILD}/tools/rpcnet-call", "--ca", f"{node.world.certs}/node.crt", "--server-name", "localhost", "--timeout", "600",
-                                    node.addr, "render", str(gate), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+                                    node.addr, method, str(gate), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
 def start_under_systemd(node):
@@ -85,6 +85,19 @@ def a_drain_lasts_as_long_as_the_service_has_declared(world):
         gate.touch()
         check((said := job.communicate(timeout=PATIENCE_S)[0].strip()) == "done", f"the job: {said}")
         check([node.process.wait(PATIENCE_S) for node in world.nodes] == [0, 0], "the nodes end with their last call")
+
+
+@case
+def a_new_director_waits_for_its_first_worker(world):
+    director = world.add("director", cluster={"enabled": True}, director={"enabled": True, "grace": "10m", "routes": [{"method": "*", "tags": {"role": "worker"}}]})
+    worker = world.add("worker", cluster={"enabled": True, "seeds": [director.addr]}, apps={"tags": {"role": "worker"}})
+    director.start()
+    job = submit(director, "/")
+    until(lambda: job.poll() is not None or director.total("queue", "waiting"), PATIENCE_S, "the call arrives")
+    worker.start()
+    with served(worker):
+        check((said := job.communicate(timeout=PATIENCE_S)[0].strip()) == "done", f"the job: {said}")
+        check("Unknown method" in (said := submit(director, "/", "rendre").communicate(timeout=PATIENCE_S)[0]), f"a mistyped method: {said}")
 
 
 @case

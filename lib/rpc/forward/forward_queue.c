@@ -112,8 +112,8 @@ static int on_pick(void *ctx, struct rn_dispatch_job *job, struct rn_dispatch_ch
     return RN_OK;
   uint8_t head[HEAD_BYTES];
   const struct rn_forward_question q = try_question(k, f->first, head);
-  if (f->ops->gone_ns != NULL)
-    job->gone_ns = f->ops->gone_ns(f->ctx, &q);
+  if (f->ops->gone_ns != NULL) /* the first worker to come back may lack the method */
+    job->gone_ns = rn_most(job->gone_ns, f->ops->gone_ns(f->ctx, &q));
   return err == RN_ERR_NOENT && !awaits_worker(k, &q) ? RN_ERR_REFUSED : err;
 }
 

@@ -217,6 +217,8 @@ int rn_place_pick(struct rn_cluster_client *c, struct rn_choice *choice,
                   const struct rn_bal_tried *tried, const struct rn_bal_filter *filter);
 /* When a worker of the choice last stopped serving its method; 0: not in the last ten minutes. */
 uint64_t rn_place_gone_ns(struct rn_cluster_client *c, const struct rn_choice *choice);
+/* Lets the grace begin anew for the methods of a worker that has left, and had these tags. */
+void rn_place_await(struct rn_cluster_client *c, const struct rn_tags *tags);
 /* Whether a sent job could go to another worker that is up, or to its own on a new connection. */
 bool rn_place_has_other(struct rn_cluster_client *c, const struct rn_job *job);
 /* rn_bal_starved, for a job without a worker. */

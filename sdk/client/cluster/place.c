@@ -83,10 +83,15 @@ static int pool_for(struct rn_cluster_client *c, const char *text, struct rn_poo
   return pool_new(c, text, out);
 }
 
+static struct rn_bin_str offer_of(const struct rn_tags *tags) {
+  struct rn_bin_str offer = { "", 0 };
+  (void)rn_tags_get(tags, (struct rn_bin_str){ RN_OFFER_TAG, strlen(RN_OFFER_TAG) }, &offer);
+  return offer;
+}
+
 static struct rn_bal_spec spec_of(const struct rn_worker *w) {
   const uint32_t weight = w->is.weight < RN_BAL_WEIGHT_MAX ? w->is.weight : RN_BAL_WEIGHT_MAX;
-  struct rn_bin_str offer = { "", 0 };
-  (void)rn_tags_get(&w->is.tags, (struct rn_bin_str){ RN_OFFER_TAG, strlen(RN_OFFER_TAG) }, &offer);
+  const struct rn_bin_str offer = offer_of(&w->is.tags);
   return (struct rn_bal_spec){
     .worker = { .key = w->key,
                 .addr = w->is.addr,
@@ -137,6 +142,15 @@ static void refresh_pools(struct rn_cluster_client *c) {
 
 /* ---- jobs that get no worker ---- */
 
+void rn_place_await(struct rn_cluster_client *c, const struct rn_tags *tags) {
+  const struct rn_bin_str offer = offer_of(tags);
+  for (struct rn_list *n = c->pools.next; n != &c->pools; n = n->next) {
+    struct rn_pool_of_tags *p = RN_LIST_ENTRY(n, struct rn_pool_of_tags, node);
+    if (rn_tags_match(tags, &p->tags))
+      rn_departures_await(&p->departures, offer.p, offer.len, rn_cluster_client_now(c));
+  }
+}
+
 uint64_t rn_place_gone_ns(struct rn_cluster_client *c, const struct rn_choice *choice) {
   struct rn_pool_of_tags *p;
   if (pool_for(c, choice->tags, &p) != RN_OK || pool_refresh(c, p) != RN_OK)
@@ -145,8 +159,9 @@ uint64_t rn_place_gone_ns(struct rn_cluster_client *c, const struct rn_choice *c
   const uint64_t now_ns = rn_cluster_client_now(c);
   const uint64_t seen_ns = rn_departures_gone_ns(&p->departures, present, choice->method,
                                                  strlen(choice->method), now_ns);
-  const bool was_told = present->count == 0 && now_ns - c->watch.gone_ns < RN_DEPARTURES_KEPT_NS &&
-                        rn_tags_match(&c->watch.gone_tags, &p->tags);
+  const bool was_told =
+      present->count == 0 && now_ns - c->watch.gone_ns < RN_DEPARTURES_KEPT_NS &&
+      (rn_tags_match(&c->watch.gone_tags, &p->tags) || c->watch.gone_tags.count + c->listed == 0);
   return seen_ns == 0 && was_told ? c->watch.gone_ns : seen_ns;
 }
 

@@ -50,6 +50,8 @@ static void read_departure(struct rn_cluster_client *c, struct rn_bin_reader *r)
   const uint64_t age_ns = rn_bin_u32(r) * RN_NS_PER_MS, now_ns = rn_cluster_client_now(c);
   rn_worker_list_get_tags(r, &c->watch.gone_tags);
   c->watch.gone_ns = r->err == RN_OK && age_ns < now_ns ? now_ns - age_ns : 0;
+  if (c->watch.gone_ns != 0 && age_ns < GRACE_NS) /* the worker may still drain */
+    rn_place_await(c, &c->watch.gone_tags);
 }
 
 static void on_item(void *user, struct rn_rpc_client_call *call, const uint8_t *data, size_t len) {
@@ -78,7 +80,8 @@ static void on_item(void *user, struct rn_rpc_client_call *call, const uint8_t *
   case RN_WORKER_LIST_COMPLETE:
     c->watch.known = true;
     read_departure(c, &r);
-    rn_wheel_set(rn_library_wheel(c->cl), &c->watch.grace, rn_cluster_client_now(c) + GRACE_NS);
+    if (!rn_timer_is_set(&c->watch.grace))
+      rn_wheel_set(rn_library_wheel(c->cl), &c->watch.grace, rn_cluster_client_now(c) + GRACE_NS);
     break;
   }
 }

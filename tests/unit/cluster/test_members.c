@@ -255,7 +255,6 @@ static void our_tags_and_our_leaving_are_news(void **state) {
   rn_members_tag_unset(m, text("role"));
   expect("me", RN_SWIM_ALIVE, 102);
   rn_members_leave(m, 5);
-  rn_members_leave(m, 6);
   expect("me", RN_SWIM_LEFT, 103);
   assert_int_equal(hear("me", 1, 103, RN_SWIM_FAILED), 0);
   assert_int_equal(hear("me", 1, 500, RN_SWIM_LEFT), 0);
