@@ -2,7 +2,7 @@
  * own messages to control. */
 #include "dataplane/lcore.h"
 #include "quic/close_text.h"
-#include "quic/liveness.h"
+#include "quic/overdue.h"
 #include "quic/crypto/secret.h"
 #include "util/err.h"
 
@@ -128,7 +128,7 @@ static bool handle_own(struct rn_lcore *lc, const struct rn_msg *m) {
     return true;
   case RN_MSG_CTL_DRAIN:
     rn_rpc_server_drain(lc->rpc);
-    rn_quic_take_no_streams(lc->quic);
+    rn_quic_drain(lc->quic);
     return true;
   case RN_MSG_CONNS:
     rn_inspect_conns(lc, &m->conns);

@@ -21,10 +21,6 @@
 /* How long an lcore with calls may stand still, as it does for seconds on a busy machine. */
 #define STALL_NS UINT64_C(15000000000)
 
-/* How long the node waits for the next acknowledgement after the last call. The last answers may be
- * lost, and must then be sent again, which takes two round trips of a link with a full queue. */
-#define ACKED_NS UINT64_C(3000000000)
-
 static void drain_enter(struct rn_node *n, enum rn_drain_phase phase) {
   n->drain.phase = (uint8_t)phase;
   n->drain.since_ns = rn_sys_now_ns();
@@ -113,20 +109,19 @@ static void finish_calls(struct rn_node *n) {
 
 /* Calls that have not finished. Once the statistics page of an lcore says that it refuses new
  * calls, its count includes all calls that it took before. An lcore that hangs, or does not obey,
- * will finish nothing: it is not waited for. Adds to *unacked the send buffers that peers have not
- * acknowledged. */
-static uint64_t calls_left(struct rn_node *n, uint64_t *unacked) {
+ * will finish nothing: it is not waited for. */
+static uint64_t calls_left(struct rn_node *n) {
   const uint64_t now_ns = rn_sys_now_ns();
   const bool told_just_now = now_ns - n->drain.since_ns < HEED_NS;
   uint64_t left = 0;
   rn_node_sample(n, false);
   for (uint32_t i = 0; n->state != RN_NODE_NONE && i < n->topo.lcore_count; i++) {
     const struct rn_node_lcore *l = &n->lcores[i];
-    const uint64_t calls =
+    const uint64_t open =
         l->stats.rpc.calls + l->stats.forward.in_flight + l->stats.quic.answers_unsent;
+    const uint64_t calls = open > 0 ? open : l->stats.quic.drain_unacked;
     if (now_ns > l->stats_ns + (calls > 0 ? STALL_NS : RN_HEALTH_SILENT_NS))
       continue;
-    *unacked += l->stats.quic.segs;
     if (l->stats.rpc.draining != 0)
       left += calls;
     else /* a page from before its time to obey says nothing */
@@ -181,15 +176,8 @@ void rn_drain_tick(struct rn_node *n) {
     finish_calls(n);
   } else if (d->phase == RN_DRAIN_FINISHING) {
     tell_lcores(n);
-    uint64_t unacked = 0;
-    const uint64_t left = d->timeout_ns > 0 ? calls_left(n, &unacked) : 0;
-    if (left == 0 && (d->answered_ns == 0 || unacked < d->unacked)) {
-      n->drain.answered_ns = rn_sys_now_ns();
-      n->drain.unacked = unacked;
-    }
-    const bool waits =
-        left > 0 || (unacked > 0 && rn_sys_now_ns() < n->drain.answered_ns + ACKED_NS);
-    if (!waits || took_ns >= d->timeout_ns)
+    const uint64_t left = d->timeout_ns > 0 ? calls_left(n) : 0;
+    if (left == 0 || took_ns >= d->timeout_ns)
       drain_end(n, left);
   }
 }

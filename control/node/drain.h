@@ -21,10 +21,8 @@ struct rn_drain {
   uint64_t timeout_ns; /* what node.drain_timeout stands for in this drain */
   /* When the drain times of all services end, counted from when each was last seen. */
   uint64_t needed_until_ns;
-  uint64_t since_ns;    /* of the phase */
-  uint64_t answered_ns; /* when the last open call ended, or `unacked` fell; 0: not yet */
-  uint64_t unacked;     /* send buffers in use at that time */
-  uint32_t untold;      /* FINISHING: lcores that have not been told yet, as bits */
+  uint64_t since_ns; /* of the phase */
+  uint32_t untold;   /* FINISHING: lcores that have not been told yet, as bits */
 };
 
 /* Moves a drain on; its timer calls this. Without a drain it does nothing. */

@@ -1,5 +1,6 @@
 /* lib/quic/endpoint.c: an endpoint's memory, configuration and time. */
 #include "quic/quirks/brief.h"
+#include "quic/overdue.h"
 #include "quic/quic_priv.h"
 #include "util/layout.h"
 
@@ -294,6 +295,7 @@ const struct rn_quic_stats *rn_quic_stats(const struct rn_quic *q) {
   s->ended_streams = q->stream_share->ended;
   s->ended_segs = q->seg_share->ended + q->bulk_share->ended;
   s->ended_heap = q->heap_share->ended;
+  s->drain_unacked = q->takes_none && rn_quic_drain_waits(q);
   s->ticket_unknown = rn_quic_tls_tickets_unknown(q->tls);
   return s;
 }

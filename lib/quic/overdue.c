@@ -9,7 +9,9 @@
  * (RFC 9000 section 3.5). If it does not, ngtcp2 keeps the stream until the connection ends. That
  * memory counts against the connection's share of the heap; nothing else of the stream stays. */
 #include "quic/overdue.h"
+#include "quic/liveness.h"
 #include "quic/quic_priv.h"
+#include "quic/quirks/brief.h"
 
 #define UNFINISHED_NS UINT64_C(2000000000)
 #define READ_NS       UINT64_C(50000000) /* plus two round trips */
@@ -188,4 +190,44 @@ uint64_t overdue_watch(struct rn_quic_conn *c, uint64_t at_ns) {
   for (size_t i = 0; i < sizeof(due) / sizeof(due[0]); i++)
     at_ns = due[i] < at_ns ? due[i] : at_ns;
   return at_ns;
+}
+
+/* ---- the last responses of a drain ---- */
+
+static bool is_running(const struct rn_quic_stream *s) { return !s->fin_queued; }
+static bool is_unacked(const struct rn_quic_stream *s) { return s->head != NULL; }
+static bool is_in_flight(const struct rn_quic_stream *s) { return s->fin_sent && is_unacked(s); }
+
+static bool has_call(const struct rn_quic_conn *c, bool (*fits)(const struct rn_quic_stream *s)) {
+  for (const struct rn_list *n = c->streams.next; n != &c->streams; n = n->next) {
+    const struct rn_quic_stream *s = RN_LIST_ENTRY(n, struct rn_quic_stream, conn_node);
+    if (!s->local && !s->reset_sent && s->id < c->untaken_id && fits(s))
+      return true;
+  }
+  return false;
+}
+
+/* Silence may mean an outage or an exit. Our library acknowledges a response before its program
+ * can exit, but other clients often do not, and would make every stop slow. */
+void rn_quic_drain(struct rn_quic *q) {
+  if (q->takes_none)
+    return;
+  rn_quic_take_no_streams(q);
+  q->drain_ns = clock_ns(q);
+  for (struct rn_quic_conn *c = q->conns; c < q->conns + q->conn_fresh; c++) {
+    if (c->state == CONN_READY)
+      c->is_owed = has_call(c, is_running) ||
+                   (rn_quic_conn_has_blocks(c) && (brief_waits(c) || has_call(c, is_in_flight)));
+  }
+}
+
+bool rn_quic_drain_waits(const struct rn_quic *q) {
+  const bool is_early = clock_ns(q) < q->drain_ns + RN_QUIC_SILENT_NS;
+  for (const struct rn_quic_conn *c = q->conns; c < q->conns + q->conn_fresh; c++) {
+    if (c->state == CONN_READY && c->server &&
+        (is_early || c->is_owed || c->heard_ns > q->drain_ns) &&
+        (brief_streams_wait(c, 0, c->untaken_id) || has_call(c, is_unacked)))
+      return true;
+  }
+  return false;
 }

@@ -227,6 +227,7 @@ struct rn_quic_conn {
   bool got_token : 1;     /* client: the server's NEW_TOKEN is kept */
   bool steady : 1;        /* steady.h: found to be so, and nothing has happened since */
   bool cid_known : 1;     /* ngtcp2 has taken a packet for `cid`, and still has that ID */
+  bool is_owed : 1;       /* overdue.c: it awaited a response when the drain began */
   bool evicts : 1;        /* room.c: some of its streams are `evicted` */
   uint8_t cid[RN_CID_BYTES];
   int64_t untaken_id; /* rn_quic_close.untaken_id: a server's own; after the end, the peer's */
@@ -312,6 +313,7 @@ struct rn_quic {
   struct rn_quic_limits lim;
   struct rn_quic_config cfg;
   bool takes_none;       /* rn_quic_take_no_streams */
+  uint64_t drain_ns;     /* of rn_quic_drain */
   char close_reason[48]; /* of the close that is being written */
   const struct rn_quic_events *ev;
   void *app;

@@ -545,23 +545,23 @@ void brief_probe(struct rn_quic_conn *c) {
   }
 }
 
-static bool has_frame_of(const struct seg *g, int64_t id) {
+static bool has_frame_of(const struct seg *g, int64_t from, int64_t end) {
   for (; g != NULL; g = g->next) {
     const uint8_t *at = g->base + 1;
     uint64_t its_id;
-    if (g->frame_bytes != 0 && read_varint(&at, g->base + g->len, &its_id) && (int64_t)its_id == id)
+    if (g->frame_bytes != 0 && read_varint(&at, g->base + g->len, &its_id) &&
+        (int64_t)its_id >= from && (int64_t)its_id < end)
       return true;
   }
   return false;
 }
 
-bool brief_stream_waits(const struct rn_quic_stream *s) {
-  const struct rn_quic_conn *c = s->conn;
+bool brief_streams_wait(const struct rn_quic_conn *c, int64_t from, int64_t end) {
   for (const struct rn_list *n = c->flights.next; n != &c->flights; n = n->next) {
-    if (has_frame_of(RN_LIST_ENTRY(n, struct seg, flight), s->id))
+    if (has_frame_of(RN_LIST_ENTRY(n, struct seg, flight), from, end))
       return true;
   }
-  return has_frame_of(c->frames, s->id);
+  return has_frame_of(c->frames, from, end);
 }
 
 void brief_end(struct rn_quic_conn *c) {

@@ -65,8 +65,11 @@ void brief_probe(struct rn_quic_conn *c);
 static inline bool brief_waits(const struct rn_quic_conn *c) {
   return !rn_list_empty(&c->flights) || c->frames != NULL;
 }
-/* The same for the frame of one stream. Looks at each frame. */
-bool brief_stream_waits(const struct rn_quic_stream *s);
+/* The same for the streams with IDs in [from, end). Looks at each frame. */
+bool brief_streams_wait(const struct rn_quic_conn *c, int64_t from, int64_t end);
+static inline bool brief_stream_waits(const struct rn_quic_stream *s) {
+  return brief_streams_wait(s->conn, s->id, s->id + 1);
+}
 /* True while ngtcp2 has credit for new streams to send. */
 bool brief_credit_waits(const struct rn_quic_conn *c);
 

@@ -5,6 +5,7 @@
 #include "forward_world.h"
 
 #include "quic/liveness.h"
+#include "quic/overdue.h"
 #include "wait/retry.h"
 #include "wire/context.h"
 
@@ -225,6 +226,41 @@ TEST_WITH(a_call_that_crosses_the_close_of_a_drained_worker_goes_on, setup, fini
   crash(0);
   assert_true(stats()->retries == 1 && seen.runs == 1);
   succeeds(&jobs[0]);
+}
+
+static void drains_through_an_outage(bool responds_first) {
+  struct rn_quic *q = world->workers[0].base.q;
+  submit(&jobs[0], 1);
+  outage(0, 10000);
+  if (!responds_first)
+    rn_quic_drain(q);
+  rn_call_reply(seen.call, "", 0);
+  run_ms(100);
+  rn_quic_drain(q);
+  run_ms(9000);
+  assert_true(rn_quic_drain_waits(q));
+  run_ms(15000);
+  assert_true(jobs[0].o.done == 1 && jobs[0].o.err == RN_OK && !rn_quic_drain_waits(q));
+}
+
+TEST_WITH(a_drain_waits_for_its_last_response_to_arrive, setup, finish) {
+  drains_through_an_outage(false);
+}
+
+TEST_WITH(a_drain_waits_for_an_earlier_response_to_arrive, setup, finish) {
+  drains_through_an_outage(true);
+}
+
+TEST_WITH(later_calls_do_not_prolong_a_drain, setup, finish) {
+  use_two_workers();
+  run_ms(100);
+  rn_quic_drain(world->workers[0].base.q);
+  submit(&jobs[0], 1);
+  outage(0, 1000);
+  rn_call_reply(seen.call, "", 0);
+  run_ms(100);
+  assert_false(rn_quic_drain_waits(world->workers[0].base.q));
+  run_ms(3000);
 }
 
 TEST_WITH(a_draining_director_gives_back_only_the_calls_that_wait, setup, finish) {
