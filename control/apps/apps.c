@@ -184,10 +184,16 @@ void rn_app_end(struct rn_app *app, bool tell, const char *fmt, ...) {
 
 /* ---- a connection ---- */
 
+/* A request stays in its socket until now, so that after a crash the next control process carries
+ * it out again. */
 void rn_app_answer(struct rn_app *app, struct rn_attach_msg *m, const int *fds, uint32_t fd_count) {
+  struct rn_attach_msg request;
+  size_t len;
   if (app->fd < 0)
     return;
-  rn_app_changes(app);
+  rn_parcel_outdate(app->fd);
+  rn_apps_deposit(app->apps);
+  (void)rn_sys_recv_untrusted(app->fd, &request, sizeof(request), &len);
   if (rn_sys_send(app->fd, m, sizeof(*m), fds, fd_count) != RN_OK)
     rn_app_end(app, false, "it did not read the answers to its requests");
 }
@@ -218,8 +224,7 @@ static void on_socket(uv_poll_t *h, int status, int events) {
     on_gone(app);
     return;
   }
-  rn_app_changes(app);
-  int err = rn_sys_recv_untrusted(app->fd, &m, sizeof(m), &len);
+  int err = rn_sys_peek_untrusted(app->fd, &m, sizeof(m), &len);
   if (err == RN_ERR_AGAIN)
     return;
   if (err != RN_OK || len != sizeof(m) || memchr(m.text, '\0', sizeof(m.text)) == NULL)

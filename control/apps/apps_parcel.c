@@ -56,6 +56,8 @@ static void pack_app(const struct rn_app *app, yyjson_mut_doc *doc, yyjson_mut_v
   yyjson_mut_val *methods = yyjson_mut_obj_add_arr(doc, o, "methods");
   for (const struct rn_list *n = app->methods.next; n != &app->methods; n = n->next) {
     const struct rn_app_method *m = RN_LIST_ENTRY(n, const struct rn_app_method, node);
+    if (m == app->method && (app->step == RN_MSG_APP_SERVE || app->undo))
+      continue; /* its SERVE is still in the socket */
     yyjson_mut_val *method = yyjson_mut_arr_add_obj(doc, methods);
     yyjson_mut_obj_add_uint(doc, method, "number", m->number);
     yyjson_mut_obj_add_uint(doc, method, "kind", m->kind);
@@ -77,7 +79,7 @@ void rn_apps_pack(const struct rn_node *n, struct rn_packing *p) {
   yyjson_mut_obj_add_uint(doc, o, "counted_ns", a->counted_ns);
   yyjson_mut_obj_add_uint(doc, o, "last_group", a->last_group);
   for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
-    if (!is_attached(a->of[i]) || !is_settled(a->of[i]))
+    if (!is_attached(a->of[i]))
       continue;
     pack_app(a->of[i], doc, yyjson_mut_arr_add_obj(doc, attached));
     p->app_fds[p->app_count++] = a->of[i]->fd;
@@ -110,11 +112,6 @@ void rn_apps_deposit(struct rn_apps *a) {
   a->deposit_is_due = true;
   if (!uv_is_active((uv_handle_t *)&a->deposit))
     uv_timer_start(&a->deposit, on_deposit, PAUSE_FACTOR * a->deposit_ns / RN_NS_PER_MS, 0);
-}
-
-void rn_app_changes(struct rn_app *app) {
-  rn_parcel_outdate(app->fd);
-  rn_apps_deposit(app->apps);
 }
 
 /* ---- the new process ---- */

@@ -225,9 +225,6 @@ bool rn_apps_ask_lcores(struct rn_apps *a);
 
 /* Soon gives rpcnetd a parcel with the attachments, for the control process after a crash. */
 void rn_apps_deposit(struct rn_apps *a);
-/* Call it before a request is read or answered. A crash before the next parcel then ends this
- * attachment, whose application would otherwise wait for an answer for ever. */
-void rn_app_changes(struct rn_app *app);
 /* Takes from the node's parcel whether apps.tags are announced. */
 void rn_apps_unpack_tags(struct rn_apps *a);
 /* Takes over the attachments in the node's parcel. Call it when the data plane takes regions. */

@@ -224,6 +224,8 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
   if (m == NULL)
     make_room(a);
   int err = m != NULL ? RN_OK : make(a, kind, name, &m);
+  if (err == RN_OK && (m->desk.runners & app_bit(app)) != 0 && m->numbers[app->idx] == s->number)
+    rn_desk_forget(&m->desk, app->idx); /* a new control process repeats the request */
   if (err == RN_OK && (m->desk.runners & app_bit(app)) != 0)
     err = RN_ERR_EXIST;
   if (err != RN_OK)

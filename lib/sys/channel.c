@@ -137,11 +137,11 @@ static void interrupt_waits(bool on) {
 
 /* Without room for descriptors the kernel drops them. So no close() of ours gets a file whose flush
  * the sender can delay (FUSE). */
-int rn_sys_recv_untrusted(int sock, void *buf, size_t cap, size_t *len) {
+static int receive_untrusted(int sock, int flags, void *buf, size_t cap, size_t *len) {
   struct iovec iov = { .iov_base = buf, .iov_len = cap };
   struct msghdr mh = { .msg_iov = &iov, .msg_iovlen = 1 };
   interrupt_waits(true);
-  const ssize_t n = recvmsg(sock, &mh, MSG_DONTWAIT);
+  const ssize_t n = recvmsg(sock, &mh, MSG_DONTWAIT | flags);
   interrupt_waits(false);
   if (n <= 0)
     return n == 0 ? RN_ERR_CLOSED : error_of_errno();
@@ -149,6 +149,14 @@ int rn_sys_recv_untrusted(int sock, void *buf, size_t cap, size_t *len) {
     return RN_ERR_TOOBIG;
   *len = (size_t)n;
   return RN_OK;
+}
+
+int rn_sys_recv_untrusted(int sock, void *buf, size_t cap, size_t *len) {
+  return receive_untrusted(sock, 0, buf, cap, len);
+}
+
+int rn_sys_peek_untrusted(int sock, void *buf, size_t cap, size_t *len) {
+  return receive_untrusted(sock, MSG_PEEK, buf, cap, len);
 }
 
 void rn_sys_close_untrusted(int sock) {

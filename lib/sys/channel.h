@@ -26,3 +26,5 @@ int rn_sys_peek(int sock, void *buf, size_t cap, size_t *len, int *fds, size_t *
  * only; they use SIGALRM and ITIMER_REAL. */
 int rn_sys_recv_untrusted(int sock, void *buf, size_t cap, size_t *len);
 void rn_sys_close_untrusted(int sock);
+/* As rn_sys_recv_untrusted, but the message stays in the socket. */
+int rn_sys_peek_untrusted(int sock, void *buf, size_t cap, size_t *len);

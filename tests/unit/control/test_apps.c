@@ -476,14 +476,15 @@ static void take_parcel(int parcel[RN_PARENT_PARCEL_FDS]) {
   close(pair[1]);
 }
 
-static void a_crash_ends_only_an_attachment_whose_request_it_loses(void **state) {
+static void a_crash_ends_only_an_attachment_that_has_outdated_its_parcel(void **state) {
   (void)state;
   struct rn_attach_map who, other;
   int parcel[RN_PARENT_PARCEL_FDS];
   const int fd = attach(&who), asks = attach(&other), ended = attach(&other);
   serves(fd, &who, 7, "greet");
   take_parcel(parcel);
-  ask(asks, RN_ATTACH_SERVE, 1, "late");
+  ask(asks, RN_ATTACH_FORGET, 1, "");
+  refused(asks, "no method of number 1");
   rn_app_end(t.apps->of[other.app], false, "test");
   expect_end(ended); /* although the parcel has its connection */
   replace_control(parcel);
@@ -493,6 +494,36 @@ static void a_crash_ends_only_an_attachment_whose_request_it_loses(void **state)
   assert_int_equal(rn_apps_drain_ns(t.apps), DRAIN_MS * UINT64_C(1000000));
   ask(fd, RN_ATTACH_SERVE, 8, "greet");
   refused(fd, "served by this application already");
+  close(fd);
+}
+
+static void requests_outlast_a_crash(void **state) {
+  (void)state;
+  struct rn_attach_map who;
+  int parcel[RN_PARENT_PARCEL_FDS];
+  const int fd = attach(&who);
+  struct rn_msg done = { .type = RN_MSG_APP_DONE,
+                         .app_done = { who.app, who.generation, 7, RN_OK } };
+  struct rn_msg idle = { .type = RN_MSG_APP_IDLE, .app_idle = { who.app, who.generation } };
+  ask(fd, RN_ATTACH_SERVE, 7, "greet");
+  take_parcel(parcel);
+  replace_control(parcel);
+  turn();
+  for (uint32_t i = 0; i < FAKE_LCORES; i++) {
+    assert_int_equal(told(i, RN_MSG_APP_SERVE).app_serve.number, 7);
+    rn_feature_apps.message(&t.f.node, i, &done);
+  }
+  (void)answered(fd, RN_ATTACH_DONE);
+  take_parcel(parcel);
+  ask(fd, RN_ATTACH_LEAVE, 0, "");
+  replace_control(parcel);
+  turn();
+  for (uint32_t i = 0; i < FAKE_LCORES; i++) {
+    assert_int_equal(told(i, RN_MSG_APP_LEAVE).app_leave.generation, who.generation);
+    rn_feature_apps.message(&t.f.node, i, &idle);
+  }
+  (void)answered(fd, RN_ATTACH_DONE);
+  expect_silence(fd);
   close(fd);
 }
 
@@ -637,11 +668,12 @@ int main(void) {
     CASE(nothing_is_lost_where_a_ring_is_full),
     CASE(a_lost_data_plane_ends_all_but_waiting_attachments),
     CASE(an_attachment_outlasts_an_upgrade),
+    CASE(requests_outlast_a_crash),
     CASE(an_upgrade_waits_for_answers_of_lcores_and_reads_no_request),
     CASE(a_new_control_process_waits_until_no_lcore_looks_at_old_memory),
     CASE(a_user_has_its_share_of_places),
     CASE(statistics_are_summed_over_lcores),
-    CASE(a_crash_ends_only_an_attachment_whose_request_it_loses),
+    CASE(a_crash_ends_only_an_attachment_that_has_outdated_its_parcel),
     CASE(a_method_hangs_if_all_of_its_slots_are_abandoned),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
