@@ -220,25 +220,27 @@ static bool is_last_place(const struct rn_share *s) {
 
 /* Finds a connection of the prefix `from` that can be ended to make room for another client. Best
  * is a connection without streams that opened none since its last check. Failing that, if in_use is
- * true, any other will do, if possible one without a new call. NULL: no checked connection fits. */
+ * true, any other will do, if possible one without a new call, and a proxy's only if the prefix has no other. NULL: no checked connection fits. */
 static struct rn_quic_conn *find_conn_to_end(struct rn_quic *q, uint32_t from, bool in_use) {
   struct rn_quic_conn *found = NULL;
-  bool found_busy = false;
+  int found_worth = 0;
   /* Connections of one prefix often lie side by side, so a search elsewhere would miss them all. */
   for (uint32_t i = 0; in_use && i < q->lim.conns && q->prefix_of[q->hand] != from; i++)
     q->hand = q->hand + 1 < q->lim.conns ? q->hand + 1 : 0;
-  for (uint32_t i = 0; i < LOOKED_AT; i++) {
+  for (uint32_t i = 0; i < (found != NULL && found->is_proxy ? q->lim.conns : LOOKED_AT); i++) {
     struct rn_quic_conn *c = &q->conns[q->hand];
+    const bool is_of_prefix = q->prefix_of[q->hand] == from;
     q->hand = (q->hand + 1) % q->lim.conns;
-    if (c->state != CONN_READY || !c->server || c->prefix != from || c->close_wanted)
+    if (!is_of_prefix || c->state != CONN_READY || !c->server || c->close_wanted)
       continue;
     const bool busy = c->used;
     c->used = false;
     if (!busy && conn_streams(c) == 0 && !brief_waits(c))
       return c;
-    if (in_use && (found == NULL || (found_busy && !busy))) {
+    const int worth = 2 * c->is_proxy + busy;
+    if (in_use && (found == NULL || worth < found_worth)) {
       found = c;
-      found_busy = busy;
+      found_worth = worth;
     }
   }
   return found;

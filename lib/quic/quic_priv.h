@@ -228,6 +228,7 @@ struct rn_quic_conn {
   bool steady : 1;        /* steady.h: found to be so, and nothing has happened since */
   bool cid_known : 1;     /* ngtcp2 has taken a packet for `cid`, and still has that ID */
   bool is_owed : 1;       /* overdue.c: it awaited a response when the drain began */
+  bool is_proxy : 1;      /* room.c: a call has named its caller */
   bool evicts : 1;        /* room.c: some of its streams are `evicted` */
   uint8_t cid[RN_CID_BYTES];
   int64_t untaken_id; /* rn_quic_close.untaken_id: a server's own; after the end, the peer's */
@@ -312,9 +313,9 @@ struct rn_quic {
   uint64_t wall_ahead_ns; /* wall clock minus the wheel's clock, modulo 2^64 */
   struct rn_quic_limits lim;
   struct rn_quic_config cfg;
-  bool takes_none;       /* rn_quic_take_no_streams */
-  uint64_t drain_ns;     /* of rn_quic_drain */
-  char close_reason[48]; /* of the close that is being written */
+  bool takes_none;                /* rn_quic_take_no_streams */
+  uint64_t drain_ns, evict_at_ns; /* of rn_quic_drain; of the next eviction for the heap */
+  char close_reason[48];          /* of the close that is being written */
   const struct rn_quic_events *ev;
   void *app;
   void (*rand)(void *ctx, uint8_t *out, size_t n);
@@ -670,6 +671,7 @@ uint64_t packed_streams_left(const struct rn_quic_conn *c);
 
 /* room.c: rn_share_config.make_room for send segments: ends only connections that do not read. */
 rn_share_make_room room_of_segs;
+bool room_spares_proxy(struct rn_quic_conn *c); /* room.c: may c exceed its share of the heap? */
 
 /* path.c */
 void path_to_native(const struct rn_path *p, struct native_path *out);

@@ -35,10 +35,12 @@ static bool does_not_read(const struct rn_quic *q, uint32_t slot) {
 
 /* ---- which caller of a proxy ---- */
 
-#define EVICTED_SHARE 4u /* a caller loses this part of what it holds at a time */
+#define EVICTED_SHARE  4u /* a caller loses this part of what it holds at a time */
+#define EVICT_PAUSE_NS UINT64_C(100000000)
 
 void rn_quic_stream_set_caller(struct rn_quic_stream *s, uint32_t key) {
   s->caller = (uint16_t)(key % UINT16_MAX + 1);
+  s->conn->is_proxy = true;
 }
 
 void rn_quic_stream_keeps(struct rn_quic_stream *s, size_t bytes) {
@@ -63,14 +65,6 @@ static struct rn_quic_stream *stream_at(struct rn_list *n) {
 /* What would come back if s ended. */
 static uint64_t weight_of(const struct rn_quic_stream *s, weigh_fn *weigh) {
   return s->local || s->reset_sent || s->evicted || (s->fin_sent && s->head == NULL) ? 0 : weigh(s);
-}
-
-static bool is_proxy(struct rn_quic_conn *c) {
-  for (struct rn_list *n = c->streams.next; n != &c->streams; n = n->next) {
-    if (stream_at(n)->caller != 0)
-      return true;
-  }
-  return false;
 }
 
 /* Sets *caller to the largest caller, among equals to that of the newest call, and returns its
@@ -109,6 +103,19 @@ static bool evict_caller(struct rn_quic_conn *c, weigh_fn *weigh) {
   }
   conn_mark_dirty(c);
   return held > 0;
+}
+
+/* ngtcp2 reuses the state of ended streams, but keeps its memory. So an eviction only stops the
+ * growth, after a round trip. A peer that ignores the resets grows until the reserve is reached. */
+bool room_spares_proxy(struct rn_quic_conn *c) {
+  struct rn_quic *q = c->q;
+  if (!c->is_proxy || q->heap_share->used >= q->heap_share->open)
+    return false;
+  if (clock_ns(q) >= q->evict_at_ns) {
+    q->evict_at_ns = clock_ns(q) + EVICT_PAUSE_NS;
+    (void)evict_caller(c, by_calls);
+  }
+  return true;
 }
 
 /* ---- which connection ---- */
@@ -180,8 +187,9 @@ static bool make_room(struct rn_quic *q, struct rn_share *s, uint32_t holder, ui
   s->leaving = find_largest(q, s, holder, wants, rule);
   if (s->leaving == UINT32_MAX)
     return false;
-  /* The state of a stream stays in the heap for as long as the peer ignores its reset. */
-  if (s != q->heap_share && is_proxy(&q->conns[s->leaving]))
+  if (s == q->heap_share && room_spares_proxy(&q->conns[s->leaving]))
+    return true;
+  if (s != q->heap_share && q->conns[s->leaving].is_proxy)
     return evict_caller(&q->conns[s->leaving], rule->weigh);
   s->ended++;
   q->conns[s->leaving].close_pool = s->name;

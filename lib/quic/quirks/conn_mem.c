@@ -35,7 +35,7 @@ static bool may_have(struct rn_quic_conn *c, size_t size) {
     c->granted -= (uint32_t)size;
     return true;
   }
-  return !c->server || rn_share_may(c->q->heap_share, c->slot, size);
+  return !c->server || rn_share_may(c->q->heap_share, c->slot, size) || room_spares_proxy(c);
 }
 
 /* Counts the bytes by which the heap has grown or shrunk since it had `before` in use. */

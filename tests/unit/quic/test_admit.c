@@ -426,7 +426,12 @@ static void room_is_made_wherever_the_largest_network_lies(void **state) {
   for (uint8_t net = 2; net <= 5; net++)
     assert_int_equal(call_without_end(w, net, 192), 192);
   assert_int_equal(stats(w)->ended_in_use, 0);
+  struct rn_quic_conn *proxies = w->server.q->conns; /* they stay while their network has others */
+  for (int i = 0; i < 200; i++)
+    proxies[i].is_proxy = true;
   assert_int_equal(call_without_end(w, 9, 10), 10);
+  for (int i = 0; i < 200; i++)
+    assert_true(proxies[i].is_proxy && proxies[i].state == CONN_READY);
   assert_int_equal(stats(w)->ended_in_use, 10);
 }
 

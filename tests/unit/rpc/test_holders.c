@@ -1,6 +1,7 @@
 /* Callers that hold a slot, credit or memory of a server with the default rules. Each guard meets
  * its offender, and the harmless caller that looks most like it. */
 #include "forward_world.h"
+#include "quic/quic_priv.h"
 #include "rn_cases.h"
 #include "rpc/server_priv.h"
 
@@ -477,6 +478,19 @@ TEST_WITH(a_short_pool_ends_new_calls_of_a_proxys_largest_caller, setup, leave) 
   assert_int_equal(rn_reset_reason(callers[118].reset), RN_REASON_EVICTED);
   for (uint32_t i = 0; i < opened; i++)
     assert_true(callers[i].served != NULL || (i >= 60 && i < 120 && i % 4 != 3));
+}
+
+TEST_WITH(a_short_heap_leaves_a_proxy_its_connection, setup, leave) {
+  struct rn_quic *q = world->workers[0].base.q;
+  const struct caller *lone = upload(2);
+  for (int i = 0; i < 50; i++)
+    sends(upload(1), ITEM);
+  q->heap_share->free = q->heap_share->small = 0;
+  q->heap_share->open = q->heap_share->used / 4 * 7;
+  while (opened < MANY && rn_quic_stats(q)->streams_evicted == 0)
+    sends(upload(1), ITEM);
+  run_ms(1000);
+  assert_true(rn_quic_stats(q)->streams_evicted > 0 && lone->served != NULL);
 }
 
 static const struct caller *waits_with_a_large_request(uint32_t key) {
