@@ -113,6 +113,9 @@ static void on_cut(struct rn_job *job, struct rn_rpc_client_call *ended,
   (void)snprintf(cause, sizeof(cause), "%s%s%s",
                  job->ops->is_stream ? r->text : "the server gave up the call",
                  r->cause != NULL ? ": " : "", r->cause != NULL ? r->cause : "");
+  const bool repeats =
+      r->cause != NULL && strcmp(r->cause, rn_reason_text(RN_REASON_FWD_BROKE_OFF)) == 0;
+  job->idempotent |= repeats;
   if (job->conn != NULL && !rn_quic_conn_is_ready(job->conn))
     return;
   if (rn_terms_is_due(rn_client_now(), job->until_ns))
@@ -120,7 +123,7 @@ static void on_cut(struct rn_job *job, struct rn_rpc_client_call *ended,
   else if (job->conn == NULL && job->cause != NULL && r->cause == NULL)
     lose(job, ended, RN_SETBACK_LOST, job->cause);
   else
-    lose(job, ended, RN_SETBACK_DROPPED, cause);
+    lose(job, ended, repeats ? RN_SETBACK_LOST : RN_SETBACK_DROPPED, cause);
 }
 
 void rn_job_broke(struct rn_job *job, struct rn_rpc_client_call *ended,

@@ -31,6 +31,7 @@ static const uint8_t rn_reset_codes[RN_REASON_COUNT] = {
   [RN_REASON_FWD_EXPIRED] = 67,
   [RN_REASON_FWD_CUT] = 68,
   [RN_REASON_FWD_UNREAD] = 69,
+  [RN_REASON_FWD_BROKE_OFF] = 70,
 };
 
 /* 0: the reason has no code. */

@@ -282,6 +282,10 @@ static struct rn_status status_for(const struct fwd_call *k, enum rn_reason why,
   } else if (why == RN_REASON_FWD_BROKEN) {
     st.has |= RN_HAS(ATTEMPTS) | (k->repeats && k->replay == REPLAY_NONE ? RN_HAS(IDEMPOTENT) : 0);
     st.attempts = (uint8_t)rn_least(k->retry.attempts + 1u, UINT8_MAX);
+  } else if (why == RN_REASON_FWD_BUFFERS && k->may_have_run && k->response == RESPONSE_AWAITED) {
+    st.has |= RN_HAS(ATTEMPTS) | RN_HAS(IDEMPOTENT); /* it stays the loss that we were retrying */
+    st.code = RPCNET_CODE_UNAVAILABLE;
+    st.attempts = k->retry.attempts;
   }
   st.text = text_for(k, why, room);
   st.text_bytes = (uint16_t)strlen(st.text);
@@ -291,6 +295,8 @@ static struct rn_status status_for(const struct fwd_call *k, enum rn_reason why,
 static uint32_t reset_code_for(const struct fwd_call *k, enum rn_reason why) {
   const bool of_worker =
       (why == RN_REASON_FWD_RESET || why == RN_REASON_FWD_BROKEN) && k->reset_code != 0;
+  if (why == RN_REASON_FWD_BROKEN && k->repeats && k->retry.attempts + 1u < RN_RETRY_ATTEMPTS)
+    why = RN_REASON_FWD_BROKE_OFF;
   const uint32_t code = of_worker ? k->reset_code : (uint32_t)rn_reset_code(why);
   const bool says_not_run = rn_reset_is_not_run(code) || code == RN_RESET_BLOCK_MALFORMED ||
                             code == RN_RESET_BLOCK_TOO_LARGE;

@@ -75,8 +75,8 @@ static void rewrite(const struct fwd_call *k, struct rn_status *st, struct rn_se
     st->has |= RN_HAS(ATTEMPTS) | (k->repeats || s.is_idempotent ? RN_HAS(IDEMPOTENT) : 0);
     st->attempts = (uint8_t)rn_most(s.attempts, rn_least(k->retry.attempts + 1U, UINT8_MAX));
   } else if (k->replay == REPLAY_NONE && k->response == RESPONSE_AWAITED &&
-             (s.kind == RN_SETBACK_FULL || s.kind == RN_SETBACK_DRAINING ||
-              s.kind == RN_SETBACK_UNSERVED)) {
+             (s.kind == RN_SETBACK_FULL || s.kind == RN_SETBACK_NO_ROOM ||
+              s.kind == RN_SETBACK_DRAINING || s.kind == RN_SETBACK_UNSERVED)) {
     st->has |= k->may_have_run ? RN_HAS(ATTEMPTS) | RN_HAS(IDEMPOTENT) : RN_HAS(NO_ROOM);
     st->code = k->may_have_run ? RPCNET_CODE_UNAVAILABLE : st->code; /* it stays a loss */
     st->attempts = (uint8_t)rn_most(s.attempts, k->retry.attempts);
