@@ -70,7 +70,8 @@ static bool seed_passes(uint64_t seed, const struct pki *pki, const char *dir) {
   const pid_t child = fork();
   if (child == 0) {
     must(setrlimit(RLIMIT_CPU, &(struct rlimit){ CPU_MOST_S, CPU_MOST_S }), "a limit");
-    plan_draw(&plan, seed, SECONDS, 1);
+    if (!plan_restart(&plan, seed))
+      plan_draw(&plan, seed, SECONDS, 1);
     if (machine_traces)
       plan_print(&plan);
     const struct record *records = play(&plan, pki, dir);

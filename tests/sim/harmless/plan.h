@@ -96,6 +96,10 @@ struct plan {
  * burst. The deadlines of harmless callers are `slack` times as long as their verdicts assume. */
 void plan_draw(struct plan *p, uint64_t seed, uint32_t seconds, uint32_t slack);
 
+/* restarts.c: a few seeds from PLAN_RESTARTS on have fixed plans. False for all other seeds. */
+#define PLAN_RESTARTS 1000000u
+bool plan_restart(struct plan *p, uint64_t seed);
+
 /* reference.c: sets reference_ms of each burst, and the verdict that it has with time to spare. */
 void plan_judge(struct plan *p);
 

@@ -73,12 +73,16 @@ static bool has_setback(struct rn_call *c) {
   if (st != NULL && (st->has & ~x.has & RN_HAS(STANDBY)) != 0)
     return false;
   s->setbacks--;
-  if (st != NULL)
+  if (st == &server_breaks_off)
+    rn_reset_stream(c->s, RN_REASON_FWD_BROKE_OFF);
+  else if (st != NULL)
     rn_call_reject(c, st);
   else
     rn_reset_stream(c->s, RN_REASON_NO_SEND_BUFFER);
   return true;
 }
+
+const struct rn_status server_breaks_off = { 0 };
 
 void server_set_back(struct server *s, const struct rn_status *st, uint32_t times) {
   s->setback = st;

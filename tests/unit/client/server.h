@@ -65,6 +65,7 @@ void server_excuse(struct server *s, const char *text);
  * It is not copied. Calls with the caller key SERVER_SPARED_KEY are served, and so are those
  * without the field STANDBY if st->has names it. st NULL: the calls are reset. */
 void server_set_back(struct server *s, const struct rn_status *st, uint32_t times);
+extern const struct rn_status server_breaks_off; /* resets them as an idempotent route does */
 #define SERVER_SPARED_KEY 7u
 uint32_t server_attempts(const struct server *s); /* in the context of the last of those calls */
 /* `job` is as `count`, and the stream `upload` as `sink`. But each call uses up a ticket, and is

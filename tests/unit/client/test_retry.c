@@ -105,6 +105,7 @@ TEST_WITH(a_lost_request_is_sent_again_only_with_a_mark, start, stop) {
   struct fix *f = *state;
   expect_both(f, &lost, 1, false, 0);
   expect_both(f, &lost_marked, 1, true, 1);
+  expect_both(f, &server_breaks_off, 1, true, 1);
   rpcnet_client_idempotent(f->cl, "count");
   rpcnet_client_idempotent(f->cl, "upload");
   expect_both(f, &lost, 1, true, 1);

@@ -411,6 +411,7 @@ static void names_that_cannot_be_are_refused(void **state) {
   serve_method(0, 1, 2, "ab", false, RN_ERR_INVAL);
   serve_method(0, 1, RN_ATTACH_UNARY, "echo", false, RN_ERR_EXIST); /* built in */
   serve_method(0, 1, RN_ATTACH_UNARY, "app.echo", false, RN_ERR_EXIST);
+  serve_method(0, 7, RN_ATTACH_UNARY, "app.echo", false, RN_OK); /* repeated after a crash */
   serve_method(0, 1, RN_ATTACH_UNARY, longest, false, RN_OK);
   expect_echo(longest, 10, 20);
   serve_method(0, 2, RN_ATTACH_UNARY, "a", false, RN_OK);

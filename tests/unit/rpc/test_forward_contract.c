@@ -8,6 +8,7 @@
 #include "quic/overdue.h"
 #include "wait/retry.h"
 #include "wire/context.h"
+#include "wire/reason.h"
 
 #define LARGE_BYTES 40000U /* more than the director keeps */
 #define JOBS        16U
@@ -15,6 +16,7 @@
 struct job {
   struct outcome o;
   struct rn_setback setback;
+  const char *cause;
 };
 
 static struct job jobs[JOBS];
@@ -86,6 +88,7 @@ static int finish(void **state) {
 static void on_result(void *user, struct rn_rpc_client_call *c, const struct rn_rpc_result *r) {
   struct job *j = user;
   on_done(&j->o, c, r);
+  j->cause = r->cause;
   j->setback = rn_setback_of(r->status, r->error, r->error_bytes);
 }
 
@@ -206,6 +209,45 @@ TEST_WITH(the_client_may_resend_a_large_idempotent_request, setup, finish) {
   crash(0);
   const struct rn_setback s = jobs[0].setback;
   assert_true(s.kind == RN_SETBACK_LOST && s.is_idempotent && s.attempts == 1);
+}
+
+TEST_WITH(a_response_that_breaks_off_has_the_mark_of_its_route, setup, finish) {
+  static const uint8_t response[10 * LARGE_BYTES];
+  for (int marks = 0; marks < 2; marks++) {
+    world->dir.routes[0].cfg.idempotent = marks != 0;
+    submit(&jobs[marks], 1);
+    rn_call_reply(seen.call, response, sizeof(response));
+    run_ms(3);
+    crash(0);
+    run_ms(1000);
+    assert_non_null(jobs[marks].cause);
+    assert_string_equal(jobs[marks].cause, rn_reason_text(marks != 0 ? RN_REASON_FWD_BROKE_OFF
+                                                                     : RN_REASON_FWD_BROKEN));
+  }
+}
+
+static void ignore_item(void *user, struct rn_rpc_client_call *c, const uint8_t *data, size_t len) {
+  (void)user, (void)c, (void)data, (void)len;
+}
+
+TEST_WITH(a_refusal_for_buffers_after_a_loss_is_not_final, setup, finish) {
+  static const struct rn_rpc_stream_events events = { .item = ignore_item, .done = on_result };
+  static const uint8_t item[LARGE_BYTES];
+  const struct rn_status no_room =
+      rn_reason_status(RN_REASON_NO_MEMORY, RN_HAS(NOT_RUN) | RN_HAS(NO_ROOM));
+  struct rn_rpc_client_call *c;
+  world->dir.routes[0].cfg.idempotent = true;
+  use_two_workers();
+  assert_int_equal(
+      rn_rpc_client_stream(world->client.client, world->conn, "feed", 0, &events, jobs, &c), RN_OK);
+  run_ms(100);
+  crash(0);
+  assert_int_equal(rn_rpc_client_send(c, item, sizeof(item)), RN_OK);
+  run_ms(100);
+  rn_call_reject(seen.call, &no_room);
+  run_ms(100);
+  assert_true(seen.runs == 2 && jobs[0].setback.kind == RN_SETBACK_LOST &&
+              jobs[0].setback.is_idempotent);
 }
 
 TEST_WITH(the_attempts_of_the_client_count_here, setup, finish) {
