@@ -110,7 +110,8 @@ int rn_dev_cert_make(const char *dir) {
   }
   if (err == RN_OK && !cert_is_good(key))
     err = put(dir, RN_DEV_CERT, write_cert, key);
-  if (err == RN_OK)
+  struct stat st; /* running nodes take each chmod for a change of the file */
+  if (err == RN_OK && stat(RN_DEV_CERT, &st) == 0 && (st.st_mode & 0777) != 0644)
     (void)chmod(RN_DEV_CERT, 0644); /* for copies that go to callers */
   EVP_PKEY_free(key);
   close(lock);

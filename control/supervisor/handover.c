@@ -262,6 +262,7 @@ static void walk_gateway(struct walk *w, struct rn_parent_gateway *g) {
     walk_needed_fd(at(w, "fd.gateway"), &g->child.pidfd);
   for (uint32_t i = 0; i < 2; i++)
     walk_fd(at(w, "fd.gateway.socket.%u", i), &g->fds[i]);
+  walk_fd(at(w, "fd.gateway.cert"), &g->cert_fd);
   walk_text(at(w, "gateway.path"), g->path, sizeof(g->path));
   o->count = (uint32_t)number(at(w, "gateway.origins"), o->count, RN_DEV_ORIGINS_MAX);
   for (uint32_t i = 0; i < o->count; i++)

@@ -27,7 +27,7 @@
 
 void rn_parent_gateway_init(struct rn_parent_gateway *g) {
   rn_child_init(&g->child, "rpcnet-gateway");
-  g->fds[0] = g->fds[1] = -1;
+  g->fds[0] = g->fds[1] = g->cert_fd = -1;
 }
 
 static void close_sockets(struct rn_parent_gateway *g) {
@@ -73,11 +73,11 @@ static bool has_failed_often(const struct rn_child *c) {
   return c->backoff_ns == RN_CHILD_PAUSE_LAST_NS;
 }
 
-/* Copies the first certificate of a file, which may have a key too. Every user can read the copy.
- * -1 with errno. */
-static int copy_cert(const char *path) {
+/* Copies the first certificate of a file, which may have a key too, to g->cert_fd. Every user can
+ * read the copy. Returns 1; 0 if the copy was the same already; or -1 with errno. */
+static int copy_cert(struct rn_parent_gateway *g, const char *path) {
   static const char last_line[] = "-----END CERTIFICATE-----";
-  char text[CERT_BYTES] = "";
+  char text[CERT_BYTES] = "", old[CERT_BYTES];
   const int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   if (file < 0)
     return -1;
@@ -86,18 +86,23 @@ static int copy_cert(const char *path) {
   const char *end = begin != NULL ? strstr(begin, last_line) : NULL;
   close(file);
   errno = EINVAL;
-  int copy = end != NULL ? memfd_create("rpcnet-certificate", MFD_CLOEXEC) : -1;
-  if (copy >= 0 && dprintf(copy, "%.*s%s\n", (int)(end - begin), begin, last_line) < 0) {
-    close(copy);
-    copy = -1;
+  if (end != NULL && g->cert_fd < 0)
+    g->cert_fd = memfd_create("rpcnet-certificate", MFD_CLOEXEC);
+  int result = -1;
+  if (end != NULL && g->cert_fd >= 0) {
+    const ssize_t len = end + strlen(last_line) - begin;
+    if (pread(g->cert_fd, old, sizeof(old), 0) == len && memcmp(old, begin, (size_t)len) == 0)
+      result = 0;
+    else if (pwrite(g->cert_fd, begin, (size_t)len, 0) == len && ftruncate(g->cert_fd, len) == 0)
+      result = 1;
   }
   explicit_bzero(text, sizeof(text));
-  return copy;
+  return result;
 }
 
 /* Root's gateway becomes another user, who cannot read the node's files. It changes the user
  * itself, because only root may be able to read its libraries. */
-static int spawn(const struct rn_parent *p, int cert_fd, pid_t *pid, int *pidfd) {
+static int spawn(const struct rn_parent *p, pid_t *pid, int *pidfd) {
   const struct rn_parent_gateway *g = &p->gateway;
   const size_t sockets = g->fds[1] >= 0 ? 2 : 1;
   const bool is_root = p->users.control.uid != 0;
@@ -106,7 +111,7 @@ static int spawn(const struct rn_parent *p, int cert_fd, pid_t *pid, int *pidfd)
                                                                  "--allow=*", server };
   size_t argc = FIXED_WORDS - 1;
   int fds[3] = { g->fds[0], g->fds[1] };
-  fds[sockets] = cert_fd;
+  fds[sockets] = g->cert_fd;
   snprintf(dev, sizeof(dev), "--dev=%zu", sockets);
   snprintf(ca, sizeof(ca), "--ca=/proc/self/fd/%zu", STDERR_FILENO + 1 + sockets);
   snprintf(server, sizeof(server), "127.0.0.1:%u", p->cfg.port.listen_port);
@@ -131,11 +136,8 @@ void rn_parent_gateway_tend(struct rn_parent *p, uint64_t now_ns) {
   int pidfd;
   if (!rn_parent_gateway_is_missing(g) || now_ns < g->child.start_from_ns)
     return;
-  const int cert_fd = copy_cert(p->cfg.tls.cert);
-  const bool runs = cert_fd >= 0 && spawn(p, cert_fd, &pid, &pidfd) == RN_OK;
+  const bool runs = copy_cert(g, p->cfg.tls.cert) >= 0 && spawn(p, &pid, &pidfd) == RN_OK;
   snprintf(text, sizeof(text), "cannot be started: %s", strerror(errno));
-  if (cert_fd >= 0)
-    close(cert_fd);
   if (runs) {
     rn_child_started(&g->child, pid, pidfd, now_ns);
     rn_info("%s started, pid %d", g->child.name, pid);
@@ -159,14 +161,18 @@ void rn_parent_gateway_ended(struct rn_parent_gateway *g, int status, uint64_t n
     rn_warn("%s (pid %d) %s; starting it again", g->child.name, pid, text);
 }
 
-void rn_parent_gateway_retire(struct rn_parent_gateway *g) {
-  if (rn_child_running(&g->child))
-    (void)rn_sys_pidfd_kill(g->child.pidfd, SIGTERM);
+void rn_parent_gateway_renew(struct rn_parent *p) {
+  struct rn_parent_gateway *g = &p->gateway;
+  /* An older rpcnetd hands over no copy. Its gateway has to start again to get ours. */
+  const int signo = g->cert_fd >= 0 ? SIGHUP : SIGTERM;
+  if (rn_child_running(&g->child) && copy_cert(g, p->cfg.tls.cert) > 0)
+    (void)rn_sys_pidfd_kill(g->child.pidfd, signo);
 }
 
 void rn_parent_gateway_drain(struct rn_parent_gateway *g) {
   close_sockets(g);
-  rn_parent_gateway_retire(g);
+  if (rn_child_running(&g->child))
+    (void)rn_sys_pidfd_kill(g->child.pidfd, SIGTERM);
 }
 
 void rn_parent_gateway_end(struct rn_parent_gateway *g) {

@@ -23,7 +23,8 @@ struct rn_dev_origins {
 
 struct rn_parent_gateway {
   struct rn_child child;
-  int fds[2]; /* at 127.0.0.1 and at ::1; -1: none. Without the first, the node has no gateway */
+  int fds[2];  /* at 127.0.0.1 and at ::1; -1: none. Without the first, the node has no gateway */
+  int cert_fd; /* a copy of the node's certificate, which the gateway trusts; -1: none */
   char path[PATH_MAX];
   struct rn_dev_origins origins;
 };
@@ -40,8 +41,8 @@ bool rn_parent_gateway_is_missing(const struct rn_parent_gateway *g);
 /* Starts the process if that is due. It trusts only the node's present certificate. */
 void rn_parent_gateway_tend(struct rn_parent *p, uint64_t now_ns);
 
-/* Lets the process finish its calls and end. If the sockets are open, a new process starts. */
-void rn_parent_gateway_retire(struct rn_parent_gateway *g);
+/* The node has read its certificate again. If that has changed, the gateway reloads it. */
+void rn_parent_gateway_renew(struct rn_parent *p);
 
 /* Call it when the process has ended. Gives up on one that keeps failing. */
 void rn_parent_gateway_ended(struct rn_parent_gateway *g, int status, uint64_t now_ns);

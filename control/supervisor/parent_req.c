@@ -26,8 +26,8 @@ static int do_taken(struct rn_parent *p, const struct rn_parent_msg *m) {
     rn_cert_files_drop(&p->certs);
   else
     err = rn_cert_files_answer(&p->certs, m->arg == RN_PARENT_IN_USE, rn_sys_now_ns());
-  if (err == RN_OK && m->arg == RN_PARENT_IN_USE && p->next.config_fd < 0)
-    rn_parent_gateway_retire(&p->gateway); /* it does not trust the renewed certificate */
+  if (err == RN_OK && m->arg == RN_PARENT_IN_USE)
+    rn_parent_gateway_renew(p);
   if (err == RN_OK)
     rn_parent_config_taken(p, m->arg == RN_PARENT_IN_USE);
   rn_parent_look_again(p);
