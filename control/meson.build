@@ -13,7 +13,7 @@ config_dep = declare_dependency(link_with: config_lib, include_directories: inc,
   dependencies: [cluster_dep, config_values_dep, dep_fyaml, sys_dep, util_dep])
 
 # The private key and what it signs. Only rpcnet-control links this.
-control_keys_lib = static_library('rn_control_keys', 'keys/cert_chain.c', 'keys/cert_pem.c', 'keys/keys.c', 'keys/sign.c',
+control_keys_lib = static_library('rn_control_keys', 'keys/keys.c', 'keys/sign.c',
   include_directories: inc, dependencies: [dep_crypto, quic_dep, sys_dep],
   kwargs: from_root)
 control_keys_dep = declare_dependency(link_with: control_keys_lib, include_directories: inc,

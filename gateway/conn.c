@@ -10,8 +10,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "cert/names.h"
 #include "http/host.h"
-#include "quic/tls/peer.h"
 #include "sys/log.h"
 #include "sys/udp.h"
 #include "gateway/exchange.h"
@@ -209,7 +209,7 @@ static void note_peer(struct rn_gw_conn *c) {
   if (cert == NULL)
     return;
   c->identity = malloc(sizeof(*c->identity));
-  if (c->identity == NULL || rn_tls_identity(cert, c->identity) != RN_OK) {
+  if (c->identity == NULL || rn_cert_identity(cert, c->identity) != RN_OK) {
     rn_gw_conn_doom_for(c, RN_GW_LIMIT_MEMORY);
     return;
   }

@@ -32,7 +32,7 @@
 struct gateway {
   struct rn_gw_options options;
   struct rn_gw_listeners listeners;
-  SSL_CTX *tls;
+  struct rn_gw_tls tls;
   int signals, ended;
   struct rn_gw_loop *loops[RN_GW_THREADS_MOST];
   struct rn_gw_metrics metrics[RN_GW_THREADS_MOST + 1];
@@ -66,8 +66,8 @@ static bool accept_one(struct gateway *g, const struct rn_gw_listener *from) {
     return is_aborted;
   }
   rn_socket_from_native(&peer, true, &order.peer);
-  const bool has_tls = g->tls != NULL && !from->monitors;
-  order.ssl = has_tls ? SSL_new(g->tls) : NULL;
+  const bool has_tls = g->tls.ctx != NULL && !from->monitors;
+  order.ssl = has_tls ? SSL_new(g->tls.ctx) : NULL;
   if (has_tls && order.ssl == NULL) {
     count(g, RN_GW_LIMIT_MEMORY);
     close(order.fd);
@@ -88,8 +88,8 @@ static void accept_some(struct gateway *g, const struct rn_gw_listener *from, ui
 static void reload(struct gateway *g) {
   const struct rn_gw_options *o = &g->options;
   struct rpcnet_client *clients[RN_GW_THREADS_MOST] = { 0 };
-  SSL_CTX *tls = o->tls_cert != NULL ? rn_gw_tls_new(o) : NULL;
-  bool good = o->tls_cert == NULL || tls != NULL;
+  struct rn_gw_tls tls;
+  bool good = rn_gw_tls_read(o, &g->tls, &tls);
   for (size_t i = 0; good && i < o->threads; i++) {
     clients[i] = rn_gw_client_open(o);
     good = clients[i] != NULL;
@@ -101,7 +101,7 @@ static void reload(struct gateway *g) {
     else
       rpcnet_client_close(clients[i]);
   }
-  SSL_CTX_free(good ? g->tls : tls);
+  rn_gw_tls_free(good ? &g->tls : &tls);
   g->tls = good ? tls : g->tls;
   count(g, good ? RN_GW_RELOADS : RN_GW_RELOADS_FAILED);
   if (good)
@@ -226,15 +226,14 @@ static bool start(struct gateway *g) {
     return false;
   if (o->drain_ns == UINT64_MAX)
     g->options.drain_ns = default_drain_ns(&g->listeners);
-  g->tls = o->tls_cert != NULL ? rn_gw_tls_new(o) : NULL;
-  if ((o->tls_cert != NULL && g->tls == NULL) || !start_loops(g))
+  if (!rn_gw_tls_read(o, &(struct rn_gw_tls){ 0 }, &g->tls) || !start_loops(g))
     return false;
   rn_gw_filter_calls();
   for (size_t i = 0; i < g->listeners.count; i++) {
     const struct rn_gw_listener *l = &g->listeners.of[i];
     if (!l->monitors)
       rn_info("serves at %s, %s TLS, for %s", rn_addr_text(&l->addr, text),
-              g->tls != NULL ? "with" : "without", o->server);
+              g->tls.ctx != NULL ? "with" : "without", o->server);
   }
   rn_sys_notify("READY=1");
   return true;

@@ -3,15 +3,20 @@
 
 #include <errno.h>
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "cert/chain.h"
+#include "cert/pem.h"
+#include "sys/clock.h"
 #include "sys/log.h"
 #include "sys/read_file.h"
+#include "util/err.h"
 
-#define FILE_BYTES_MOST  (4u << 20)
+#define SESSION_S        86400       /* from a full handshake, however often it is resumed */
+#define NAMES_BYTES_MOST (16u << 10) /* of the CAs; some clients refuse a longer list */
 #define CHAIN_BYTES_MOST (32u << 10) /* of a client */
 /* For TLS 1.2, those that HTTP/2 allows: RFC 9113 section 9.2.2. */
 #define CIPHERS "ECDHE+AESGCM:ECDHE+CHACHA20"
@@ -27,66 +32,111 @@ static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *o
              : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
-static int no_passphrase(char *out, int cap, int writes, void *arg) {
-  (void)out, (void)cap, (void)writes, (void)arg;
-  return -1;
-}
+static int64_t now_s(void) { return (int64_t)(rn_sys_wall_ns() / RN_NS_PER_S); }
 
-/* These return NULL, or what is wrong with the text. */
+/* ---- files ---- */
 
-static const char *take_chain(SSL_CTX *ctx, BIO *pem) {
-  X509 *cert = PEM_read_bio_X509(pem, NULL, no_passphrase, NULL);
-  const char *wrong = cert == NULL ? "it has no certificate in PEM"
-                      : X509_cmp_current_time(X509_get0_notAfter(cert)) < 0
-                          ? "the certificate has expired"
-                      : SSL_CTX_use_certificate(ctx, cert) != 1 ? "its key is too weak"
-                                                                : NULL;
-  X509_free(cert);
-  while (wrong == NULL && (cert = PEM_read_bio_X509(pem, NULL, no_passphrase, NULL)) != NULL) {
-    wrong = SSL_CTX_add1_chain_cert(ctx, cert) != 1 ? "a key of the chain is too weak" : NULL;
-    X509_free(cert);
-  }
-  return wrong == NULL && ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE
-             ? "a certificate of the chain is damaged"
-             : wrong;
-}
-
-static const char *take_key(SSL_CTX *ctx, BIO *pem) {
-  EVP_PKEY *key = PEM_read_bio_PrivateKey(pem, NULL, no_passphrase, NULL);
-  const char *wrong = key == NULL ? "it has no private key in PEM, or that has a passphrase"
-                      : X509_check_private_key(SSL_CTX_get0_certificate(ctx), key) != 1 ||
-                              SSL_CTX_use_PrivateKey(ctx, key) != 1
-                          ? "it is not the key of --tls-cert"
-                          : NULL;
-  EVP_PKEY_free(key);
-  return wrong;
-}
-
-static const char *take_cas(SSL_CTX *ctx, BIO *pem) {
-  size_t count = 0;
-  for (X509 *cert; (cert = PEM_read_bio_X509(pem, NULL, no_passphrase, NULL)) != NULL;
-       X509_free(cert))
-    count += X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), cert) == 1;
-  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
-    return "a certificate in it is damaged";
-  return count == 0 ? "it has no certificate in PEM" : NULL;
-}
-
-static bool take_file(SSL_CTX *ctx, const char *option, const char *path,
-                      const char *(*take)(SSL_CTX *ctx, BIO *pem)) {
+/* Reads the certificates, or the key if certs is NULL. */
+static bool read_pem(const char *option, const char *path, STACK_OF(X509) * *certs,
+                     EVP_PKEY **key) {
   size_t len = 0;
-  char *text = rn_sys_read_path(path, FILE_BYTES_MOST, &len);
-  BIO *pem = text != NULL ? BIO_new_mem_buf(text, (int)len) : NULL;
-  const char *wrong = pem != NULL ? take(ctx, pem) : strerror(errno);
-  if (wrong != NULL)
-    rn_error("%s %s: %s", option, path, wrong);
-  ERR_clear_error();
-  BIO_free(pem);
-  if (text != NULL)
-    explicit_bzero(text, len);
+  char *text = rn_sys_read_path(path, RN_PEM_FILE_BYTES, &len), why[256];
+  if (text == NULL) {
+    rn_error("%s %s: %s", option, path, strerror(errno));
+    return false;
+  }
+  const int err = certs != NULL ? rn_pem_certs(text, len, certs, why, sizeof(why))
+                                : rn_pem_key(text, len, key, why, sizeof(why));
+  if (err != RN_OK)
+    rn_error("%s %s: %s", option, path, why);
+  explicit_bzero(text, len);
   free(text);
-  return wrong == NULL;
+  return err == RN_OK;
 }
+
+/* As on a node, a fault refuses a renewal, and is a warning at the start. But no gateway starts
+ * with a --tls-cert that has expired. Sets *text. */
+static bool judge(const char *path, bool serves, const STACK_OF(X509) * chain, const char *in_use,
+                  char **text) {
+  struct rn_chain_case c = { .chain = { in_use, in_use != NULL ? strlen(in_use) : 0 },
+                             .serves_none = !serves,
+                             .now_s = now_s() };
+  struct rn_chain_verdict old, next;
+  rn_chain_judge(&c, &old);
+  c.before = c.chain;
+  c.chain.text = *text = rn_pem_text(chain, &c.chain.bytes);
+  rn_chain_judge(&c, &next);
+  const bool good =
+      in_use != NULL ? rn_chain_may_replace(&next, &old) : !serves || next.ends_s >= c.now_s;
+  if (next.level >= (serves ? RN_CHAIN_DOUBT : RN_CHAIN_FAULT))
+    rn_log(good ? RN_LOG_WARN : RN_LOG_ERROR, "%s %s: %s", serves ? "--tls-cert" : "--cert", path,
+           next.text);
+  return good;
+}
+
+static bool use_pair(SSL_CTX *ctx, const struct rn_gw_options *o, STACK_OF(X509) * chain,
+                     EVP_PKEY *key) {
+  char why[1024];
+  if (rn_pem_match(chain, o->tls_cert, key, o->tls_key, why, sizeof(why)) != RN_OK) {
+    rn_error("--tls-key is not the key of --tls-cert: %s", why);
+    return false;
+  }
+  bool good = SSL_CTX_use_cert_and_key(ctx, sk_X509_value(chain, 0), key, NULL, 1) == 1;
+  for (int i = 1; good && i < sk_X509_num(chain); i++)
+    good = SSL_CTX_add1_chain_cert(ctx, sk_X509_value(chain, i)) == 1;
+  if (!good)
+    rn_error("--tls-cert %s: a key or signature in it is too weak", o->tls_cert);
+  return good;
+}
+
+/* Clients choose their certificate by the names of the issuers. Without names they may send any. */
+static bool use_cas(SSL_CTX *ctx, const STACK_OF(X509) * cas) {
+  STACK_OF(X509_NAME) *names = sk_X509_NAME_new_reserve(NULL, sk_X509_num(cas));
+  size_t bytes = 0;
+  bool good = names != NULL;
+  for (int i = 0; good && i < sk_X509_num(cas); i++) {
+    X509 *ca = sk_X509_value(cas, i);
+    X509_NAME *name = X509_NAME_dup(X509_check_ca(ca) != 0 ? X509_get_subject_name(ca)
+                                                           : X509_get_issuer_name(ca));
+    good = name != NULL && sk_X509_NAME_push(names, name) > 0 &&
+           X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), ca) == 1;
+    bytes += good ? 2 + (size_t)i2d_X509_NAME(name, NULL) : 0;
+  }
+  if (bytes <= NAMES_BYTES_MOST)
+    SSL_CTX_set_client_CA_list(ctx, names);
+  else
+    sk_X509_NAME_pop_free(names, X509_NAME_free);
+  if (!good)
+    rn_error("--client-ca: out of memory");
+  return good;
+}
+
+/* ---- sessions ---- */
+
+/* A resumption checks no certificate. So each ticket says when the client's chain expires, and the
+ * tickets of a resumed session inherit that. */
+static int on_new_ticket(SSL *ssl, void *arg) {
+  const int64_t end_s = rn_chain_end_s(SSL_get0_verified_chain(ssl), now_s() + SESSION_S);
+  (void)arg;
+  return SSL_session_reused(ssl) == 1 ||
+         SSL_SESSION_set1_ticket_appdata(SSL_get0_session(ssl), &end_s, sizeof(end_s)) == 1;
+}
+
+static SSL_TICKET_RETURN on_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *key_name,
+                                   size_t key_name_bytes, SSL_TICKET_STATUS status, void *arg) {
+  int64_t end_s = 0;
+  void *data = NULL;
+  size_t len = 0;
+  (void)ssl, (void)key_name, (void)key_name_bytes, (void)arg;
+  if ((status == SSL_TICKET_SUCCESS || status == SSL_TICKET_SUCCESS_RENEW) &&
+      SSL_SESSION_get0_ticket_appdata(session, &data, &len) == 1 && len == sizeof(end_s))
+    memcpy(&end_s, data, len);
+  if (now_s() >= end_s)
+    return SSL_TICKET_RETURN_IGNORE_RENEW;
+  return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
+}
+
+/* ---- the context ---- */
 
 /* There is no early data: it is off unless a server asks for it. */
 static bool configure(SSL_CTX *ctx, const struct rn_gw_options *o) {
@@ -104,17 +154,45 @@ static bool configure(SSL_CTX *ctx, const struct rn_gw_options *o) {
   return SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION) == 1 &&
          SSL_CTX_set_cipher_list(ctx, CIPHERS) == 1 && SSL_CTX_set_ciphersuites(ctx, SUITES) == 1 &&
          SSL_CTX_set_session_id_context(ctx, context, sizeof(context)) == 1 &&
+         SSL_CTX_set_session_ticket_cb(ctx, on_new_ticket, on_ticket, NULL) == 1 &&
          X509_STORE_set_flags(SSL_CTX_get_cert_store(ctx), X509_V_FLAG_PARTIAL_CHAIN) == 1;
 }
 
-SSL_CTX *rn_gw_tls_new(const struct rn_gw_options *o) {
-  SSL_CTX *ctx = SSL_CTX_new(TLS_server_method());
-  if (ctx == NULL || !configure(ctx, o))
+static bool read_server(const struct rn_gw_options *o, const char *in_use, struct rn_gw_tls *out) {
+  STACK_OF(X509) *chain = NULL, *cas = NULL;
+  EVP_PKEY *key = NULL;
+  out->ctx = SSL_CTX_new(TLS_server_method());
+  if (out->ctx == NULL || !configure(out->ctx, o)) {
     rn_error("OpenSSL cannot be set up");
-  else if (take_file(ctx, "--tls-cert", o->tls_cert, take_chain) &&
-           take_file(ctx, "--tls-key", o->tls_key, take_key) &&
-           (o->client_ca == NULL || take_file(ctx, "--client-ca", o->client_ca, take_cas)))
-    return ctx;
-  SSL_CTX_free(ctx);
-  return NULL;
+    return false;
+  }
+  const bool good = read_pem("--tls-cert", o->tls_cert, &chain, NULL) &&
+                    read_pem("--tls-key", o->tls_key, NULL, &key) &&
+                    use_pair(out->ctx, o, chain, key) &&
+                    judge(o->tls_cert, true, chain, in_use, &out->chain) &&
+                    (o->client_ca == NULL ||
+                     (read_pem("--client-ca", o->client_ca, &cas, NULL) && use_cas(out->ctx, cas)));
+  EVP_PKEY_free(key);
+  rn_pem_free(cas);
+  rn_pem_free(chain);
+  return good;
+}
+
+bool rn_gw_tls_read(const struct rn_gw_options *o, const struct rn_gw_tls *in_use,
+                    struct rn_gw_tls *out) {
+  STACK_OF(X509) *chain = NULL;
+  *out = (struct rn_gw_tls){ 0 };
+  bool good = o->tls_cert == NULL || read_server(o, in_use->chain, out);
+  if (good && o->client.cert != NULL)
+    good = read_pem("--cert", o->client.cert, &chain, NULL) &&
+           judge(o->client.cert, false, chain, in_use->client_chain, &out->client_chain);
+  rn_pem_free(chain);
+  ERR_clear_error();
+  return good;
+}
+
+void rn_gw_tls_free(struct rn_gw_tls *t) {
+  SSL_CTX_free(t->ctx);
+  free(t->chain);
+  free(t->client_chain);
 }

@@ -4,5 +4,15 @@
 
 #include "gateway/options.h"
 
-/* Reads the files that the options name. NULL: the reason is logged. */
-SSL_CTX *rn_gw_tls_new(const struct rn_gw_options *o);
+struct rn_gw_tls {
+  SSL_CTX *ctx;               /* NULL without --tls-cert */
+  char *chain, *client_chain; /* of --tls-cert and --cert, as PEM; NULL: none */
+};
+
+/* Reads the files that the options name. in_use: what they replace; all zeros at the start. False:
+ * the reason is logged. Call rn_gw_tls_free in both cases. */
+bool rn_gw_tls_read(const struct rn_gw_options *o, const struct rn_gw_tls *in_use,
+                    struct rn_gw_tls *out);
+
+/* Connections keep their own reference to the context. */
+void rn_gw_tls_free(struct rn_gw_tls *t);

@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "control/keys/cert_chain.h"
+#include "cert/chain.h"
 #include "control/config/config.h"
 #include "control/keys/keys.h"
 #include "control/shared/parent_msg.h"

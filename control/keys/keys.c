@@ -14,7 +14,7 @@
 #include <openssl/evp.h>
 #include <openssl/x509.h>
 
-#include "control/keys/cert_pem.h"
+#include "cert/pem.h"
 #include "quic/tls/certverify.h"
 #include "sys/read_file.h"
 #include "util/err.h"
@@ -157,26 +157,6 @@ static int read_key(int fd, const char *name, EVP_PKEY **out, const struct why *
   return err;
 }
 
-/* RN_ERR_CONFIG unless the key is that of the first certificate. */
-static int match(const struct rn_keys *k, const char *cert_name, const char *key_name,
-                 const struct why *w) {
-  int i = 0;
-  while (i < sk_X509_num(k->chain) &&
-         X509_check_private_key(sk_X509_value(k->chain, i), k->pkey) != 1)
-    i++;
-  if (i == 0)
-    return RN_OK;
-  if (i == sk_X509_num(k->chain))
-    snprintf(w->text, w->bytes, "%s: is not the key of the first certificate in %s", key_name,
-             cert_name);
-  else
-    snprintf(w->text, w->bytes,
-             "%s: the chain is in the wrong order: %s is the key of certificate %d, which has to "
-             "come first, followed by its issuer",
-             cert_name, key_name, i + 1);
-  return RN_ERR_CONFIG;
-}
-
 /* Finds the kind of the key; RN_ERR_CONFIG for a kind that we do not serve with. */
 static int classify(struct rn_keys *k, const char *name, const struct why *w) {
   static const char *const allowed =
@@ -250,7 +230,7 @@ int rn_keys_load(int cert_fd, const char *cert_name, int key_fd, const char *key
   if (err == RN_OK)
     err = classify(k, key_name, &w);
   if (err == RN_OK)
-    err = match(k, cert_name, key_name, &w);
+    err = rn_pem_match(k->chain, cert_name, k->pkey, key_name, why, why_bytes);
   if (err == RN_OK)
     err = prepare_schemes(k, key_name, &w);
   if (err != RN_OK)

@@ -433,9 +433,7 @@ static int load_certs(struct rn_node *n, const struct rn_config *cfg,
     out->verdict = *in_use;
   else
     rn_certs_judge(out, cfg, same_chain ? NULL : &n->certs, now_s);
-  /* A fault that the certificate in use has too must not block a renewal, nor other changes. */
-  if (out->verdict.level != RN_CHAIN_FAULT || same_chain ||
-      strcmp(out->verdict.text, in_use->text) == 0)
+  if (same_chain || rn_chain_may_replace(&out->verdict, in_use))
     return RN_OK;
   snprintf(why, why_bytes, "%s: %s", cfg->tls.cert, out->verdict.text);
   rn_certs_free(out);

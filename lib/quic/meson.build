@@ -66,7 +66,7 @@ quic_sources = files(
   'window.c',
 )
 
-quic_deps = [dep_ngtcp2, dep_ssl, dep_crypto, dep_ciphers, util_dep]
+quic_deps = [dep_ngtcp2, dep_ssl, dep_crypto, dep_ciphers, util_dep, cert_dep]
 
 x25519_dep = declare_dependency()
 if with_s2n_bignum

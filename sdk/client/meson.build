@@ -16,7 +16,7 @@ library_shared = shared_library('rpcnet', library_sources,
   version: meson.project_version(), soversion: '0', install: true)
 library_objects = static_library('rn_library', objects: library_shared.extract_all_objects(recursive: false))
 library_static = custom_target('librpcnet.a',
-  input: [library_objects, client_lib, rpc_lib, wait_lib, quic_lib, balance_lib, wire_lib, sys_lib, util_lib, subproject('ngtcp2').get_variable('ngtcp2_lib')],
+  input: [library_objects, client_lib, rpc_lib, wait_lib, quic_lib, cert_lib, balance_lib, wire_lib, sys_lib, util_lib, subproject('ngtcp2').get_variable('ngtcp2_lib')],
   output: 'librpcnet.a', command: [files('archive.sh'), cc.cmd_array()[-1], '@OUTPUT@', '@INPUT@'],
   install: true, install_dir: get_option('libdir'), install_tag: 'devel')
 library_dep = declare_dependency(link_with: library_shared, include_directories: include_directories('../../include'))

@@ -241,8 +241,10 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, bool is_clu
   cfg.io_ctx = cl->udp;
   if (rn_client_new(&cfg, &events, cl, &cl->io, why, sizeof(why)) != RN_OK) {
     cl->udp = NULL; /* rn_client_new has closed it */
-    if (strncmp(why, "CA: ", 4) == 0)
-      return rn_library_fail(cl, "%s: %s", f->ca.name, why + 4);
+    if (strncmp(why, "CA: ", 4) == 0) {
+      rn_file_explain(&f->ca, why, sizeof(why));
+      return rn_library_fail(cl, "%s: %s", f->ca.name, why);
+    }
     return rn_library_fail(cl, "%s", why[0] != '\0' ? why : "there is no memory for a client");
   }
   snprintf(cl->trusts, sizeof(cl->trusts), "%s", f->ca.name);

@@ -9,19 +9,19 @@
 
 #include <openssl/x509.h>
 
+#include "cert/pem.h"
 #include "sys/read_file.h"
 #include "util/err.h"
 
-#define FILE_BYTES_MAX ((size_t)4 << 20)
-
 int rn_file_read(const char *name, struct rn_file *out, char *err_text, size_t err_text_bytes) {
   struct rn_file f = { 0 };
-  f.text = rn_sys_read_path(name, FILE_BYTES_MAX, &f.bytes);
+  f.text = rn_sys_read_path(name, RN_PEM_FILE_BYTES, &f.bytes);
   if (f.text == NULL) {
     snprintf(err_text, err_text_bytes, "%s: %s", name,
              errno == EFBIG ? "larger than 4 MiB, the limit for such a file" : strerror(errno));
     return RN_ERR_SYS;
   }
+  f.bytes = rn_pem_clean(f.text, f.bytes);
   snprintf(f.name, sizeof(f.name), "%s", name);
   *out = f;
   return RN_OK;
@@ -30,6 +30,13 @@ int rn_file_read(const char *name, struct rn_file *out, char *err_text, size_t e
 void rn_file_free(struct rn_file *f) {
   free(f->text);
   f->text = NULL;
+}
+
+void rn_file_explain(const struct rn_file *f, char *why, size_t why_bytes) {
+  STACK_OF(X509) *certs = NULL;
+  if (rn_pem_certs(f->text, f->bytes, &certs, why, why_bytes) == RN_OK)
+    snprintf(why, why_bytes, "there is no memory for its certificates");
+  rn_pem_free(certs);
 }
 
 int rn_trust_read(const char *given, struct rn_file *out, char *err_text, size_t err_text_bytes) {

@@ -11,10 +11,13 @@ struct rn_file {
   char name[256];
 };
 
-/* Reads a file of at most 4 MiB. RN_OK; or RN_ERR_SYS with the reason, name included, in
+/* Reads and cleans a PEM file of at most 4 MiB. RN_OK; or RN_ERR_SYS with the reason, name included, in
  * err_text. */
 int rn_file_read(const char *name, struct rn_file *out, char *err_text, size_t err_text_bytes);
 void rn_file_free(struct rn_file *f);
+
+/* Says why the certificates of a file were not taken. */
+void rn_file_explain(const struct rn_file *f, char *why, size_t why_bytes);
 
 /* Reads the first of these files that is set or exists: `given`, $RPCNET_CA, RN_TRUST_STANDARD, the
  * system's CA file. A file that is set has to be readable. RN_OK; or, with err_text, RN_ERR_SYS, or

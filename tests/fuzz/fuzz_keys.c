@@ -13,7 +13,7 @@
 
 #include <unistd.h>
 
-#include "control/keys/cert_chain.h"
+#include "cert/chain.h"
 #include "control/keys/keys.h"
 #include "control/shared/secret_file.h"
 #include "unit/control/pem_files.h"

@@ -410,7 +410,7 @@ def a_wrong_start_names_its_cause(scene):
         (2, "--allow is missing", ["--listen", "127.0.0.1:7000"]), (2, "--allow a*b", [*usual, "--allow", "a*b"]), (2, "--origin example.org", [*usual, "--origin", "example.org"]),
         (2, "--memory has to be", [*usual, "--memory", "8MiB"]), (2, "--tick 1s", [*usual, "--tick", "1s"]), (2, "--timeout 5", [*usual, "--timeout", "5"]), (2, "belong together", [*usual, "--tls-cert", crt]),
         (1, "not on loopback", [*usual, "--listen", "0.0.0.0:7001"]), (1, "--listen is missing", usual[2:]), (1, "given twice", [*usual, "--http", "127.0.0.1:7000"]),
-        (1, "no private key", [*usual, "--tls-cert", crt, "--tls-key", crt]), (1, "No such file", [*usual, "--ca", "/absent"]), (1, "no such user", [*usual, "--user", "absent"]),
+        (1, "no PEM private key", [*usual, "--tls-cert", crt, "--tls-key", crt]), (1, "No such file", [*usual, "--ca", "/absent"]), (1, "no such user", [*usual, "--user", "absent"]),
     ]:
         done = subprocess.run([scene.gateway.command[0], *words, "localhost"], capture_output=True, text=True, timeout=PATIENCE_S, check=False)
         check(done.returncode == status and text in done.stderr, f"{words}: {done.returncode}, {done.stderr}")

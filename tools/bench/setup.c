@@ -2,6 +2,7 @@
 #include "bench.h"
 #include "client/socket/udp.h"
 #include "port.h"
+#include "cert/pem.h"
 #include "sys/read_file.h"
 #include "util/err.h"
 #include "wire/rpc.h"
@@ -29,6 +30,7 @@ static int read_file(const char *path, struct file *out, char *why, size_t why_b
              errno == EFBIG ? "larger than 4 MiB, the limit for such a file" : strerror(errno));
     return RN_ERR_NOENT;
   }
+  out->bytes = rn_pem_clean(out->text, out->bytes);
   return RN_OK;
 }
 

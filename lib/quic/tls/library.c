@@ -3,9 +3,7 @@
 
 #include <string.h>
 
-#include <openssl/err.h>
-#include <openssl/pem.h>
-
+#include "cert/pem.h"
 #include "quic/tls/provider.h"
 #include "quic/tls/sign.h"
 #include "util/err.h"
@@ -61,28 +59,7 @@ void rn_tls_library_free(struct rn_tls_library *l) {
 OSSL_LIB_CTX *rn_tls_library_context(const struct rn_tls_library *l) { return l->context; }
 
 STACK_OF(X509) * rn_tls_library_certs(struct rn_tls_library *l, const char *pem, size_t n) {
-  STACK_OF(X509) *certs = sk_X509_new_null();
-  BIO *bio = n <= INT32_MAX ? BIO_new_mem_buf(pem, (int)n) : NULL;
-  bool ok = certs != NULL && bio != NULL;
-  ERR_clear_error();
-  while (ok && sk_X509_num(certs) < 1024) {
-    X509 *x = X509_new_ex(l->context, NULL);
-    ok = x != NULL;
-    if (ok && PEM_read_bio_X509(bio, &x, NULL, NULL) == NULL) {
-      X509_free(x);
-      /* Only the end of the text is a good reason to stop. */
-      ok = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE && sk_X509_num(certs) > 0;
-      break;
-    }
-    ok = ok && sk_X509_push(certs, x) > 0;
-  }
-  BIO_free(bio);
-  if (ok) {
-    ERR_clear_error();
-    return certs;
-  }
-  sk_X509_pop_free(certs, X509_free);
-  return NULL;
+  return n <= INT32_MAX ? rn_pem_of_text(l->context, pem, n) : NULL;
 }
 
 STACK_OF(X509) * rn_tls_library_anchors(struct rn_tls_library *l, const char *pem, size_t n) {

@@ -4,7 +4,7 @@
 #include <fnmatch.h>
 #include <time.h>
 
-#include "control/keys/cert_chain.h"
+#include "cert/chain.h"
 #include "pem_files.h"
 
 #define DAY_S INT64_C(86400)

@@ -4,7 +4,7 @@
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
 
-#include "control/keys/cert_pem.h"
+#include "cert/pem.h"
 #include "pem_files.h"
 #include "util/err.h"
 

@@ -2,11 +2,14 @@
 #include "tools/ctl/doctor/check.h"
 
 #include <libgen.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include <openssl/pem.h>
 #include <openssl/x509v3.h>
+
+#include "cert/pem.h"
+#include "sys/read_file.h"
 
 #define DAY_S       86400.0
 #define SLOW_DAYS   21
@@ -24,10 +27,14 @@ static bool lacks_name(const struct rn_span *s, const char *name) {
   FILE *file = rn_doctor_open(s->host, rn_span_config(s, "tls.cert"));
   if (file == NULL)
     return false;
-  X509 *cert = PEM_read_X509(file, NULL, NULL, NULL);
+  size_t len = 0;
+  char *text = rn_sys_read_all(fileno(file), RN_PEM_FILE_BYTES, &len);
+  STACK_OF(X509) *certs = text != NULL ? rn_pem_of_text(NULL, text, rn_pem_clean(text, len)) : NULL;
+  X509 *cert = sk_X509_value(certs, 0);
   const bool lacks = cert != NULL && X509_check_host(cert, name, 0, 0, NULL) != 1 &&
                      X509_check_ip_asc(cert, name, 0) != 1;
-  X509_free(cert);
+  rn_pem_free(certs);
+  free(text);
   fclose(file);
   return lacks;
 }

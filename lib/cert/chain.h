@@ -1,11 +1,13 @@
-/* control/keys/cert_chain.h: verifies the node's certificate chain as a client would.
+/* lib/cert/chain.h: verifies the own chain of a node or gateway as its peer would.
  *
- * The node does not know which CA its clients trust, nor which name they ask for. So a verdict
+ * A server does not know which CA its clients trust, nor which name they ask for. So a verdict
  * tells what is certain from what depends on the clients. Time is an argument. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include <openssl/x509.h>
 
 enum rn_chain_level {
   RN_CHAIN_FINE,
@@ -23,6 +25,7 @@ struct rn_chain_case {
   struct rn_chain_pem before;     /* the chain that it is to replace */
   struct rn_chain_pem anchors[2]; /* CAs that the node knows; clients may trust others */
   bool as_client;                 /* members of the cluster ask for it as a client certificate */
+  bool serves_none;               /* it is only a client certificate */
   int64_t now_s;                  /* since 1970 */
 };
 
@@ -33,4 +36,12 @@ struct rn_chain_verdict {
   char text[400];    /* the reasons for the level, in printable ASCII; empty if it is FINE */
 };
 
+/* Always gives a verdict. */
 void rn_chain_judge(const struct rn_chain_case *c, struct rn_chain_verdict *out);
+
+/* Whether a renewal is taken. A fault that the chain in use has too does not block it. */
+bool rn_chain_may_replace(const struct rn_chain_verdict *next,
+                          const struct rn_chain_verdict *in_use);
+
+/* When the first of these certificates expires, or end_s if that is earlier. certs may be NULL. */
+int64_t rn_chain_end_s(const STACK_OF(X509) * certs, int64_t end_s);

@@ -1,5 +1,5 @@
-/* control/keys/cert_pem.c */
-#include "control/keys/cert_pem.h"
+/* lib/cert/pem.c */
+#include "cert/pem.h"
 
 #include <stdbool.h>
 #include <stdio.h>
@@ -59,7 +59,7 @@ static struct span clean(char *bytes, size_t len) {
     return (struct span){ bytes, bytes + len };
   for (size_t i = 0; i < len; i++) {
     const struct span rest = { bytes + i, bytes + len };
-    if (starts_with(rest, "\xef\xbb\xbf"))
+    if (bytes[i] == '\xef' && starts_with(rest, "\xef\xbb\xbf"))
       i += 2;
     else if (bytes[i] != '\r')
       bytes[n++] = bytes[i];
@@ -67,6 +67,12 @@ static struct span clean(char *bytes, size_t len) {
       bytes[n++] = '\n';
   }
   return (struct span){ bytes, bytes + n };
+}
+
+size_t rn_pem_clean(char *bytes, size_t len) {
+  const size_t kept = length_of(clean(bytes, len));
+  explicit_bzero(bytes + kept, len - kept);
+  return kept;
 }
 
 /* ---- blocks ---- */
@@ -200,16 +206,19 @@ static int refuse(struct span file, bool wants_key, char *why, size_t why_bytes)
 void rn_pem_free(STACK_OF(X509) * certs) { sk_X509_pop_free(certs, X509_free); }
 
 /* False: the certificate after those in certs cannot be read. */
-static bool read_certs(struct span rest, STACK_OF(X509) * certs) {
+static bool read_certs(OSSL_LIB_CTX *library, struct span rest, STACK_OF(X509) * certs) {
   struct block b;
   while (next_block(&rest, &b)) {
     if (!is_label(&b, PEM_STRING_X509) && !is_label(&b, PEM_STRING_X509_OLD))
       continue;
     BIO *bio = bio_of(&b);
-    X509 *cert = bio != NULL ? PEM_read_bio_X509(bio, NULL, NULL, NULL) : NULL;
+    X509 *cert = X509_new_ex(library, NULL);
+    char passphrase[] = ""; /* or OpenSSL would ask the terminal for one */
+    const bool is_read =
+        bio != NULL && cert != NULL && PEM_read_bio_X509(bio, &cert, NULL, passphrase) != NULL;
     BIO_free(bio);
     ERR_clear_error();
-    if (cert == NULL || sk_X509_push(certs, cert) <= 0) {
+    if (!is_read || sk_X509_push(certs, cert) <= 0) {
       X509_free(cert);
       return false;
     }
@@ -220,7 +229,7 @@ static bool read_certs(struct span rest, STACK_OF(X509) * certs) {
 int rn_pem_certs(char *bytes, size_t len, STACK_OF(X509) * *out, char *why, size_t why_bytes) {
   const struct span file = clean(bytes, len);
   STACK_OF(X509) *certs = sk_X509_new_null();
-  const bool whole = read_certs(file, certs);
+  const bool whole = read_certs(NULL, file, certs);
   const int count = sk_X509_num(certs);
   if (whole && count > 0) {
     *out = certs;
@@ -233,9 +242,9 @@ int rn_pem_certs(char *bytes, size_t len, STACK_OF(X509) * *out, char *why, size
   return RN_ERR_CONFIG;
 }
 
-STACK_OF(X509) * rn_pem_of_text(const char *text, size_t len) {
+STACK_OF(X509) * rn_pem_of_text(OSSL_LIB_CTX *library, const char *text, size_t len) {
   STACK_OF(X509) *certs = text != NULL ? sk_X509_new_null() : NULL;
-  if (certs != NULL && read_certs((struct span){ text, text + len }, certs) &&
+  if (certs != NULL && read_certs(library, (struct span){ text, text + len }, certs) &&
       sk_X509_num(certs) > 0)
     return certs;
   rn_pem_free(certs);
@@ -285,6 +294,25 @@ int rn_pem_key(char *bytes, size_t len, EVP_PKEY **out, char *why, size_t why_by
     return refuse(file, true, why, why_bytes);
   snprintf(why, why_bytes,
            "the private key is encrypted; store it without a passphrase (openssl pkey -in FILE), "
-           "readable by root alone");
+           "readable by its owner alone");
+  return RN_ERR_CONFIG;
+}
+
+int rn_pem_match(const STACK_OF(X509) * chain, const char *chain_name, const EVP_PKEY *key,
+                 const char *key_name, char *why, size_t why_bytes) {
+  int i = 0;
+  while (i < sk_X509_num(chain) && X509_check_private_key(sk_X509_value(chain, i), key) != 1)
+    i++;
+  ERR_clear_error();
+  if (i == 0)
+    return RN_OK;
+  if (i == sk_X509_num(chain))
+    snprintf(why, why_bytes, "%s: is not the key of the first certificate in %s", key_name,
+             chain_name);
+  else
+    snprintf(why, why_bytes,
+             "%s: the chain is in the wrong order: %s is the key of certificate %d, which has to "
+             "come first, followed by its issuer",
+             chain_name, key_name, i + 1);
   return RN_ERR_CONFIG;
 }

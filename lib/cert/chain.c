@@ -1,5 +1,5 @@
-/* control/keys/cert_chain.c */
-#include "control/keys/cert_chain.h"
+/* lib/cert/chain.c */
+#include "cert/chain.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,7 +9,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
-#include "control/keys/cert_pem.h"
+#include "cert/pem.h"
 
 #define AUTH_LEVEL 2 /* Debian's default: no SHA-1, no RSA below 2048 bits */
 #define ERRORS_MAX 8u
@@ -93,16 +93,18 @@ static int on_verify(int ok, X509_STORE_CTX *ctx) {
 }
 
 /* anchors: NULL for the path that the file has by itself. */
-static struct path path_of(STACK_OF(X509) * file, X509_STORE *anchors, int64_t now_s) {
+static struct path path_of(STACK_OF(X509) * file, X509_STORE *anchors,
+                           const struct rn_chain_case *c) {
   struct path p = { .trusted = true };
   X509_STORE_CTX *ctx = X509_STORE_CTX_new();
   if (ctx != NULL && file != NULL &&
       X509_STORE_CTX_init(ctx, anchors, sk_X509_value(file, 0), file) == 1) {
     X509_STORE_CTX_set_app_data(ctx, &p);
     X509_STORE_CTX_set_verify_cb(ctx, on_verify);
-    X509_STORE_CTX_set_purpose(ctx, X509_PURPOSE_SSL_SERVER);
+    if (!c->serves_none)
+      X509_STORE_CTX_set_purpose(ctx, X509_PURPOSE_SSL_SERVER);
     X509_STORE_CTX_set_flags(ctx, X509_V_FLAG_PARTIAL_CHAIN);
-    X509_STORE_CTX_set_time(ctx, 0, (time_t)now_s);
+    X509_STORE_CTX_set_time(ctx, 0, (time_t)c->now_s);
     X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(ctx), AUTH_LEVEL);
     (void)X509_verify_cert(ctx);
     p.certs = X509_STORE_CTX_get1_chain(ctx);
@@ -300,7 +302,7 @@ static void note_times(const struct trial *t, int64_t now_s) {
 static X509_STORE *store_of(const struct rn_chain_case *c) {
   X509_STORE *store = X509_STORE_new();
   for (size_t i = 0; store != NULL && i < sizeof(c->anchors) / sizeof(c->anchors[0]); i++) {
-    STACK_OF(X509) *certs = rn_pem_of_text(c->anchors[i].text, c->anchors[i].bytes);
+    STACK_OF(X509) *certs = rn_pem_of_text(NULL, c->anchors[i].text, c->anchors[i].bytes);
     for (int j = 0; j < sk_X509_num(certs); j++)
       (void)X509_STORE_add_cert(store, sk_X509_value(certs, j));
     rn_pem_free(certs);
@@ -309,14 +311,14 @@ static X509_STORE *store_of(const struct rn_chain_case *c) {
 }
 
 void rn_chain_judge(const struct rn_chain_case *c, struct rn_chain_verdict *out) {
-  STACK_OF(X509) *file = rn_pem_of_text(c->chain.text, c->chain.bytes);
-  STACK_OF(X509) *before = rn_pem_of_text(c->before.text, c->before.bytes);
+  STACK_OF(X509) *file = rn_pem_of_text(NULL, c->chain.text, c->chain.bytes);
+  STACK_OF(X509) *before = rn_pem_of_text(NULL, c->before.text, c->before.bytes);
   X509_STORE *anchors = store_of(c);
-  const struct path old = path_of(before, NULL, c->now_s);
+  const struct path old = path_of(before, NULL, c);
   const struct trial t = { .file = file,
                            .leaf = sk_X509_value(file, 0),
-                           .own = path_of(file, NULL, c->now_s),
-                           .anchored = path_of(file, anchors, c->now_s),
+                           .own = path_of(file, NULL, c),
+                           .anchored = path_of(file, anchors, c),
                            .v = out };
   *out = (struct rn_chain_verdict){ .changes_s = INT64_MAX };
   if (length(&t.own) > 0) {
@@ -327,7 +329,10 @@ void rn_chain_judge(const struct rn_chain_case *c, struct rn_chain_verdict *out)
     if (length(&old) > 0)
       judge_change(&t, &old);
     judge_order(&t);
-    judge_leaf(&t, c->as_client);
+    if (!c->serves_none)
+      judge_leaf(&t, c->as_client);
+    else if (X509_check_purpose(t.leaf, X509_PURPOSE_SSL_CLIENT, 0) != 1)
+      say(out, RN_CHAIN_FAULT, "the certificate is not for clients: see its extendedKeyUsage");
   } else {
     say(out, RN_CHAIN_DOUBT, "the chain could not be verified");
   }
@@ -338,4 +343,17 @@ void rn_chain_judge(const struct rn_chain_case *c, struct rn_chain_verdict *out)
   rn_pem_free(before);
   rn_pem_free(file);
   ERR_clear_error();
+}
+
+bool rn_chain_may_replace(const struct rn_chain_verdict *next,
+                          const struct rn_chain_verdict *in_use) {
+  return next->level != RN_CHAIN_FAULT || strcmp(next->text, in_use->text) == 0;
+}
+
+int64_t rn_chain_end_s(const STACK_OF(X509) * certs, int64_t end_s) {
+  for (int i = 0; i < sk_X509_num(certs); i++) {
+    const int64_t cert_s = seconds_of(X509_get0_notAfter(sk_X509_value(certs, i)));
+    end_s = cert_s < end_s ? cert_s : end_s;
+  }
+  return end_s;
 }

@@ -1,4 +1,4 @@
-/* control/keys/cert_pem.h: certificates and private keys in the bytes of a file. Any bytes are
+/* lib/cert/pem.h: certificates and private keys in the bytes of a file. Any bytes are
  * safe.
  *
  * A file may have byte order marks, any line ends, UTF-16, and text between its blocks. It may have
@@ -7,6 +7,11 @@
 #include <stddef.h>
 
 #include <openssl/x509.h>
+
+#define RN_PEM_FILE_BYTES ((size_t)4 << 20) /* clients and gateways read no larger file */
+
+/* Makes plain text of the bytes of a file, in place, and wipes the rest. Returns the new length. */
+size_t rn_pem_clean(char *bytes, size_t len);
 
 /* Both read bytes[0..len), and overwrite them meanwhile. The caller frees *out. RN_OK; or
  * RN_ERR_CONFIG, and why says what the file is instead, without its name. */
@@ -20,7 +25,12 @@ int rn_pem_key(char *bytes, size_t len, EVP_PKEY **out, char *why, size_t why_by
  * must free() it. NULL: out of memory. */
 char *rn_pem_text(const STACK_OF(X509) * certs, size_t *len);
 
-/* The certificates of such a text. NULL if there are none. */
-STACK_OF(X509) * rn_pem_of_text(const char *text, size_t len);
+/* The certificates of such a text, or of a cleaned one. library may be NULL. Returns NULL if there
+ * are none, or one is damaged. */
+STACK_OF(X509) * rn_pem_of_text(OSSL_LIB_CTX *library, const char *text, size_t len);
+
+/* RN_OK if the key is that of the first certificate; else RN_ERR_CONFIG, and why has the names. */
+int rn_pem_match(const STACK_OF(X509) * chain, const char *chain_name, const EVP_PKEY *key,
+                 const char *key_name, char *why, size_t why_bytes);
 
 void rn_pem_free(STACK_OF(X509) * certs); /* NULL is fine */

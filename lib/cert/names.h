@@ -1,8 +1,8 @@
-/* lib/quic/tls/peer.h: the names in a certificate. */
+/* lib/cert/names.h: the names in a certificate. */
 #pragma once
 #include <openssl/types.h>
 
 #include "util/identity.h"
 
 /* Reads the names of a certificate that has been verified. RN_OK or RN_ERR_CRYPTO. */
-int rn_tls_identity(X509 *cert, struct rn_identity *out);
+int rn_cert_identity(X509 *cert, struct rn_identity *out);
