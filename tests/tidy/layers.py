@@ -8,7 +8,7 @@ from tree import Tree, code_only, line_of
 
 # For each layer: the layers whose headers it may include, besides its own. A file's layer is the
 # longest key here that is a prefix of its path.
-LIB = {"lib/util", "lib/wait", "lib/wire", "lib/http", "lib/ring", "lib/attach", "lib/quic", "lib/config", "lib/rpc", "lib/topo", "lib/sys"}
+LIB = {"lib/util", "lib/cert", "lib/wait", "lib/wire", "lib/http", "lib/ring", "lib/attach", "lib/quic", "lib/config", "lib/rpc", "lib/topo", "lib/sys"}
 EDGES = {
     "lib/util": set(),
     "lib/wire": {"lib/util"},
@@ -16,7 +16,8 @@ EDGES = {
     "lib/wait": {"lib/util", "lib/wire"},
     "lib/ring": {"lib/util"},
     "lib/attach": {"lib/util", "lib/wire", "lib/ring"},
-    "lib/quic": {"lib/util"},
+    "lib/cert": {"lib/util"},
+    "lib/quic": {"lib/util", "lib/cert"},
     "lib/config": {"lib/util", "lib/wire", "lib/quic"},
     "lib/rpc": {"lib/util", "lib/wait", "lib/wire", "lib/quic", "lib/config"},
     "lib/topo": {"lib/util", "lib/ring", "lib/quic", "lib/config"},
@@ -27,7 +28,7 @@ EDGES = {
     "dataplane": LIB | {"cluster/balance", "include"},
     "control": LIB | {"cluster", "cluster/balance", "include"},
     "sdk/client/failover": {"lib/util", "lib/wait", "lib/wire", "cluster/balance"},
-    "sdk/client": {"lib/util", "lib/wait", "lib/wire", "lib/codec", "lib/quic", "lib/rpc", "lib/sys", "cluster/balance", "sdk/client/failover", "include"},
+    "sdk/client": {"lib/util", "lib/cert", "lib/wait", "lib/wire", "lib/codec", "lib/quic", "lib/rpc", "lib/sys", "cluster/balance", "sdk/client/failover", "include"},
     "sdk/app": {"lib/util", "lib/wire", "lib/codec", "lib/ring", "lib/attach", "lib/sys", "include"},
     "sdk/testing": {"lib/util", "lib/wire", "lib/ring", "lib/attach", "lib/sys", "sdk/app", "sdk/client", "include"},
     "tools": LIB | {"lib/codec", "sdk/client", "sdk/app", "cluster", "cluster/balance", "control", "dataplane", "include"},
@@ -88,7 +89,7 @@ SANS_IO = {
 }
 # For each third party, by the prefix of its headers: the folders that may include them.
 THIRD = {
-    "openssl/": {"lib/quic", "control", "tests", "bench", "sdk/client", "tools", "gateway"},
+    "openssl/": {"lib/cert", "lib/quic", "control", "tests", "bench", "sdk/client", "tools", "gateway"},
     "ngtcp2/": {"lib/quic", "tests", "bench"},
     "intel-ipsec-mb.h": {"lib/quic", "tests", "bench"},
     "s2n-bignum.h": {"lib/quic", "tests"},
