@@ -9,6 +9,8 @@
 #include <sys/eventfd.h>
 #include <sys/param.h>
 #include <sys/random.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -208,9 +210,47 @@ struct machine *machines_next(uint64_t until_ns) {
   }
 }
 
+/* ---- descriptors ----
+ *
+ * Polling each descriptor in each turn would take a fifth of the time. So one that was not readable
+ * is polled again only after its machine has made a system call that can change that. */
+
+static void forget_polls(void) {
+  if (machine_running != NULL)
+    FD_ZERO(&machine_running->quiet_fds);
+}
+
 bool machine_is_readable(int fd) {
   struct pollfd p = { .fd = fd, .events = POLLIN };
-  return ppoll(&p, 1, &(struct timespec){ 0 }, NULL) > 0;
+  must(fd < 0 || fd >= FD_SETSIZE, "a descriptor");
+  if (FD_ISSET(fd, &machine_running->quiet_fds))
+    return false;
+  if (ppoll(&p, 1, &(struct timespec){ 0 }, NULL) > 0) {
+    forget_polls(); /* its owner runs next, and libuv has system calls of its own */
+    return true;
+  }
+  FD_SET(fd, &machine_running->quiet_fds);
+  return false;
+}
+
+ssize_t write(int fd, const void *bytes, size_t len) {
+  forget_polls();
+  return syscall(SYS_write, fd, bytes, len);
+}
+
+ssize_t send(int fd, const void *bytes, size_t len, int flags) {
+  forget_polls();
+  return sendto(fd, bytes, len, flags, NULL, 0);
+}
+
+ssize_t sendmsg(int fd, const struct msghdr *message, int flags) {
+  forget_polls();
+  return syscall(SYS_sendmsg, fd, message, flags);
+}
+
+int close(int fd) {
+  forget_polls();
+  return (int)syscall(SYS_close, fd);
 }
 
 /* ---- in place of libc ---- */
@@ -255,6 +295,7 @@ int timerfd_settime(int fd, int flags, const struct itimerspec *to, struct itime
 /* A service blocks here while it attaches. _FORTIFY_SOURCE gives poll a body, and a second name. */
 int machine_poll(struct pollfd *fds, nfds_t count, int timeout_ms) __asm__("poll");
 int machine_poll(struct pollfd *fds, nfds_t count, int timeout_ms) {
+  forget_polls();
   if (timeout_ms != 0 && machine_running->meanwhile != NULL)
     machine_running->meanwhile(machine_running->ctx);
   return ppoll(fds, count, &(struct timespec){ 0 }, NULL);

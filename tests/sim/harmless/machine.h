@@ -3,6 +3,8 @@
  * machine.c replaces libc's clocks, timers and randomness for the whole process. Unix sockets,
  * eventfds and shared memory are real: they take no time, so a seed repeats exactly. */
 #pragma once
+#include <sys/select.h>
+
 #include "harness/link.h"
 #include "plan.h"
 #include "quic/quic.h"
@@ -22,6 +24,7 @@ struct machine {
   struct net_link up, down;
   struct rn_list leaving, coming; /* datagrams on these links */
   uint64_t due_ns;                /* when its programs want to run next */
+  fd_set quiet_fds; /* known to be not readable */
   uint32_t timer_count;
   struct machine_timer {
     int fd, own_fd; /* the program's descriptor, and a copy that outlives it */
