@@ -64,10 +64,12 @@ endforeach
 # A bounded hash moves waiting calls to a worker without a service, which must not get them again and again.
 test('sim_wait_moving_key', sim_wait, args: ['--scenario', 'troubles', '--seed', '1265'], suite: 'sim')
 # The client's choice among several directors.
-test('sim_failover',
-  executable('test_sim_failover', 'test_failover.c', 'failover/line.c', 'failover/world.c', 'seeds.c', failover_sources, include_directories: inc,
-    dependencies: [wire_dep, balance_dep], c_args: sim_args),
-  suite: 'sim', timeout: 300)
+sim_failover = executable('test_sim_failover', 'test_failover.c', 'failover/line.c', 'failover/world.c', 'seeds.c', failover_sources, include_directories: inc,
+  dependencies: [wire_dep, balance_dep], c_args: sim_args)
+test('sim_failover', sim_failover, suite: 'sim', timeout: 300)
+foreach name, seed : { 'stranger': '1236', 'reload_of_all': '2288', 'list_of_old_release': '2468', 'spare_without_workers': '2734' }
+  test('sim_failover_' + name, sim_failover, args: ['--seed', seed], suite: 'sim', timeout: 300)
+endforeach
 # The harmless caller. harmless_plan prints the same plans for the run with real processes.
 harmless_plan_lib = static_library('rn_harmless_plan', 'harmless/plan.c', 'harmless/plan_text.c', 'harmless/reference.c', include_directories: inc,
   dependencies: dep_m)

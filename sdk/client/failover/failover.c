@@ -158,7 +158,7 @@ static struct rn_order take_spare(struct rn_failover *f, enum rn_cause cause) {
   used->ask_ns = used->is_director ? 0 : UINT64_MAX;
   f->retry_ns = cause != RN_CAUSE_NEEDLESS ? RN_DIAL_STEP_NS : 0;
   used->since_ns = f->now_ns;
-  f->used_group = used->group;
+  f->used_group = used->is_stranger ? f->used_group : used->group;
   f->moves++;
   f->may_rise = false;
   f->settled_ns = f->now_ns + ASK_LEAST_NS;

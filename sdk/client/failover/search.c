@@ -236,7 +236,8 @@ static bool is_better(const struct rn_failover *f, const struct rn_standing *sco
     return false;
   if (f->wanting_ns != 0 && !rn_search_spare_answers(f))
     return true;
-  if (f->search.need == RN_NEED_WORKERS && !rn_standing_leads_home(f, scout))
+  if (f->search.need == RN_NEED_WORKERS &&
+      (!rn_standing_leads_home(f, scout) || rn_standing_leads_home(f, spare)))
     return spare->has_lacked && !scout->is_workerless;
   if (grade != rn_standing_grade(f, spare, NULL))
     return grade > rn_standing_grade(f, spare, NULL);

@@ -255,7 +255,8 @@ static enum grade grade_unnamed(const struct rn_failover *f, const struct rn_sta
   if (s->told != RN_TOLD_LIST || !s->is_director || s->is_stranger || (!s->has_facts && !is_listed))
     return GRADE_UNFIT;
   *cause = RN_CAUSE_OTHER_GROUP;
-  if (!is_other_group(f, s))
+  /* A director of release 92b97d6 gives no group, but it lists only directors that are like it. */
+  if (!is_other_group(f, s) || (is_listed && f->used_group == 0))
     return GRADE_GOOD;
   /* A client of that director alone would come back to it after a restart with other settings. */
   const bool is_last = rn_addr_eq(&s->own, &f->last) && strcmp(s->cluster, f->cluster) == 0;
