@@ -181,16 +181,14 @@ static void note_refused(struct rn_dialler *d, const struct rn_found *to, const 
   d->refused++;
 }
 
-/* All addresses have failed, or there is none. If the server was reached earlier, it may be
- * restarting: that is not hopeless. */
+/* All addresses have failed, or there is none. */
 static void end_round(struct rn_dialler *d) {
   const uint64_t now_ns = dialler_now(d);
   const char *why = "";
   if (d->tried == 0 && rn_lookup_count(&d->lookup) == 0) { /* else the owner has skipped them all */
-    d->hopeless = rn_lookup_failure(&d->lookup, &why) == RN_ERR_NOENT && d->ready_ns == 0;
+    d->hopeless = rn_lookup_failure(&d->lookup, &why) == RN_ERR_NOENT && !d->is_known;
     snprintf(d->trouble, sizeof(d->trouble), "%s: %s", d->to.where, why);
-  } else if (d->refused == d->addr_count && d->ready_ns == 0 &&
-             now_ns - d->begun_ns >= STARTING_NS) {
+  } else if (d->refused == d->addr_count && !d->is_known && now_ns - d->begun_ns >= STARTING_NS) {
     d->hopeless = true;
   }
   d->awaits_name = false;
@@ -409,11 +407,9 @@ void rn_dialler_verify(struct rn_dialler *d) {
     doubt(d);
 }
 
-bool rn_dialler_doubt(struct rn_dialler *d) {
-  if (!may_doubt(d))
-    return false;
-  doubt(d);
-  return true;
+void rn_dialler_doubt(struct rn_dialler *d) {
+  if (may_doubt(d))
+    doubt(d);
 }
 
 /* DOUBTED: for how long the server has been silent. */
@@ -437,10 +433,9 @@ void rn_dialler_set_silence(struct rn_dialler *d, uint64_t silence_ns) {
   set_alarm(d, 0);
 }
 
-bool rn_dialler_desert(struct rn_dialler *d) {
+void rn_dialler_desert(struct rn_dialler *d) {
   struct rn_quic_conn *c = d->conn;
   d->deserted = leave(d, true) ? c : NULL;
-  return d->deserted != NULL;
 }
 
 static void go_on_doubting(struct rn_dialler *d) {
@@ -448,7 +443,7 @@ static void go_on_doubting(struct rn_dialler *d) {
     return; /* rn_dialler_look ends the doubt */
   /* An owner that has set a time gets the first word. */
   if (ping(d) >= RN_QUIC_SILENT && silent_for_ns(d) >= d->silence_ns + RN_QUIC_BUSY_PING_NS)
-    (void)rn_dialler_desert(d);
+    rn_dialler_desert(d);
 }
 
 static void on_alarm(struct rn_timer *t) {
@@ -465,17 +460,23 @@ static void on_alarm(struct rn_timer *t) {
 
 /* ---- the client's events ---- */
 
-static void use(struct rn_dialler *d, struct rn_quic_conn *c, enum dialler_event ev) {
+static void end_dials(struct rn_dialler *d) {
   FOR_TRIES(t, d) { close_try(d, t); }
   rn_lookup_end(&d->lookup);
   clear_alarm(d);
+  d->awaits_name = false;
+}
+
+static void use(struct rn_dialler *d, struct rn_quic_conn *c, enum dialler_event ev) {
+  end_dials(d);
   dialler_set_state(d, ev);
   d->conn = c;
+  d->is_known = true;
   d->connections++;
   d->trip_ns = rn_quic_conn_rtt_ns(c);
   d->deserted = NULL;
   d->doubt = (struct rn_quic_doubt){ 0 };
-  d->hopeless = d->busy = d->awaits_name = false;
+  d->hopeless = d->busy = false;
   d->ready_ns = d->heard_ns = dialler_now(d);
   d->env->idle_ns = d->idle_ns = rn_quic_conn_idle_ns(c);
   rn_quic_conn_keep_alive(c, keep_alive_ns(d, false));
@@ -526,10 +527,9 @@ void rn_dialler_init(struct rn_dialler *d, struct rn_dial_env *env, const struct
 void rn_dialler_init_spare(struct rn_dialler *spare, const struct rn_dialler *d,
                            const struct rn_lookup_more *more) {
   rn_dialler_init(spare, d->env, &d->to);
-  spare->own_socket = true;
+  spare->own_socket = spare->is_known = true;
   spare->zones = d->zones;
   spare->more = more;
-  spare->ready_ns = 1; /* as after a connection: a server that is missing may be restarting */
 }
 
 void rn_dialler_drop(struct rn_dialler *d, bool blames) {
@@ -548,10 +548,7 @@ void rn_dialler_redial(struct rn_dialler *d) {
 }
 
 void rn_dialler_stop(struct rn_dialler *d) {
-  FOR_TRIES(t, d) { close_try(d, t); }
-  rn_lookup_end(&d->lookup);
-  clear_alarm(d);
-  d->awaits_name = false;
+  end_dials(d);
   dialler_set_state(d, EV_STOPPED);
 }
 
@@ -569,9 +566,7 @@ void rn_dialler_take_over(struct rn_dialler *d, struct rn_dialler *spare) {
 }
 
 void rn_dialler_fini(struct rn_dialler *d) {
-  rn_lookup_end(&d->lookup);
-  clear_alarm(d);
-  FOR_TRIES(t, d) { close_try(d, t); }
+  end_dials(d);
   rn_left_fini(&d->left);
   if (d->conn != NULL) {
     rn_quic_conn_set_user(d->conn, NULL);

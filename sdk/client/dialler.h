@@ -81,7 +81,8 @@ struct rn_try {
 struct rn_dialler {
   struct rn_dial_env *env;
   struct rn_dial_to to;
-  /* These two may be set by the owner. */
+  /* These three may be set by the owner. */
+  bool is_known; /* the server was reached or is listed, so it may be restarting if it is missing */
   bool own_socket; /* also for the first dial; else only later ones get a socket of their own */
   char (*zones)[IF_NAMESIZE]; /* the interface of each link-local target, or ""; may be NULL */
   const struct rn_lookup_more *more; /* of a spare dialler; else NULL */
@@ -165,13 +166,13 @@ bool rn_dialler_leave(struct rn_dialler *d, struct rn_quic_conn *c);
 void rn_dialler_set_silence(struct rn_dialler *d, uint64_t silence_ns);
 /* Whether the server has been silent for that time, and has not answered three PINGs of a doubt. */
 bool rn_dialler_is_silent(const struct rn_dialler *d);
-/* Begins to doubt the connection now. False: the dialler is not READY. */
-bool rn_dialler_doubt(struct rn_dialler *d);
+/* Begins to doubt the connection now, if the dialler is READY. */
+void rn_dialler_doubt(struct rn_dialler *d);
 
 /* None of the following functions may be called within events of the client. */
 
-/* Leaves the silent connection. False as for rn_dialler_leave. */
-bool rn_dialler_desert(struct rn_dialler *d);
+/* Leaves the silent connection, if there is room for that. */
+void rn_dialler_desert(struct rn_dialler *d);
 /* Leaves the connection; without room for that, closes it. blames: if it is young, a pause
  * follows. */
 void rn_dialler_drop(struct rn_dialler *d, bool blames);

@@ -202,7 +202,7 @@ static void give_up(struct rn_directors *s, const struct rn_order *order) {
     s->unfit[0] = '\0';
     s->of[order->role + 1]->trouble[0] = '\0';
   } else if (order->kind == RN_ORDER_DESERT) {
-    (void)rn_dialler_desert(d);
+    rn_dialler_desert(d);
   } else {
     note_cause(s, order);
     rn_dialler_drop(d, order->role == RN_USED);
@@ -228,7 +228,7 @@ static void carry_out(struct rn_directors *s, const struct rn_order *order) {
     add_ask(s, s->of[order->role]->serial);
     break;
   case RN_ORDER_PING:
-    (void)rn_dialler_doubt(s->of[order->role]);
+    rn_dialler_doubt(s->of[order->role]);
     break;
   case RN_ORDER_DIAL:
     dial(s);

@@ -76,6 +76,7 @@ static struct rn_worker *worker_new(struct rn_cluster_client *c, uint64_t key,
   rn_addr_text(&is->addr, w->address);
   rn_peer_init(&w->peer, &c->cl->dial,
                &(struct rn_dial_to){ &w->target, 1, w->address, c->worker_name });
+  w->peer.dialler.is_known = true;
   struct rn_list *before = c->workers.next;
   while (before != &c->workers &&
          strcmp(RN_LIST_ENTRY(before, struct rn_worker, node)->is.id, is->id) < 0)

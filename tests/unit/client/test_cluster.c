@@ -256,6 +256,15 @@ static void each_change_is_an_event(void **state) {
   AWAIT(server_conns(w->workers[0]) == 0);
 }
 
+static void a_first_call_waits_for_a_listed_worker_that_is_down(void **state) {
+  (void)state;
+  tell(w->directors[0], RN_WORKER_LIST_BEGIN, 0, NULL);
+  name(w->directors[0], 0, 0, NOBODY, "a");
+  tell(w->directors[0], RN_WORKER_LIST_COMPLETE, 0, NULL);
+  expect(rpcnet_client_call(open_with(1, 0, NULL), "count", "", 0, 8000), RPCNET_ANSWER_UNREACHED,
+         0, "8000 ms");
+}
+
 /* ---- all workers ---- */
 
 static void a_call_to_all_has_each_answer(void **state) {
@@ -654,6 +663,7 @@ int main(int argc, char **argv) {
     CLUSTER_CASE(options_go_to_each_worker),
     CLUSTER_CASE(only_least_load_asks_for_reports),
     CLUSTER_CASE(own_errors_do_not_count_against_a_worker),
+    CLUSTER_CASE(a_first_call_waits_for_a_listed_worker_that_is_down),
     CLUSTER_CASE(a_call_to_all_has_each_answer),
     CLUSTER_CASE(calls_to_all_are_cancelled_and_closed),
     CLUSTER_CASE(a_call_that_waits_for_the_list_ends_in_time),
