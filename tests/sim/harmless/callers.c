@@ -36,6 +36,7 @@ static void record_end(struct call *call, const struct rpcnet_answer *a) {
   struct record *r = call->record;
   r->ended_ns = machine_now_ns;
   r->code = a->code;
+  r->may_have_run = a->may_have_run;
   if (a->code != RPCNET_CODE_OK) {
     snprintf(r->text, sizeof(r->text), "%.*s", (int)a->len, (const char *)a->data);
   } else if (call->received != plan_responses(r->burst)) {
@@ -99,6 +100,8 @@ static void open_client(struct callers *c, const struct plan_caller *caller) {
   }
   c->client = caller->path == PATH_CLUSTER ? rpcnet_cluster_open(servers, &options, NULL)
                                            : rpcnet_client_open(servers, &options);
+  for (int takes_slot = 0; c->plan->has_client_marks && takes_slot <= 1; takes_slot++)
+    rpcnet_client_idempotent(c->client, plan_method(KIND_IDEMPOTENT, takes_slot));
   c->fd = rpcnet_client_fd(c->client);
   must(rpcnet_client_error(c->client)[0] != '\0', rpcnet_client_error(c->client));
 }
@@ -111,8 +114,11 @@ static void start_call(struct callers *c, const struct plan_burst *b, uint32_t n
   *call = (struct call){ .record = &c->records[number],
                          .number = number,
                          .read_ns = machine_time_ns(b->at_ms + b->read_pause_ms) };
-  if (c->plan->callers[b->caller].path == PATH_GATEWAY)
+  if (c->plan->callers[b->caller].path == PATH_GATEWAY) {
+    static const struct rpcnet_origin anonymous = { .family = 4 };
     options.caller_key = 1 + b->caller;
+    options.origin = &anonymous;
+  }
   if (b->kind != KIND_STREAM) {
     memcpy(payload, &number, sizeof(number));
     call->unary =

@@ -24,7 +24,7 @@ struct machine {
   struct net_link up, down;
   struct rn_list leaving, coming; /* datagrams on these links */
   uint64_t due_ns;                /* when its programs want to run next */
-  fd_set quiet_fds; /* known to be not readable */
+  fd_set quiet_fds;               /* known to be not readable */
   uint32_t timer_count;
   struct machine_timer {
     int fd, own_fd; /* the program's descriptor, and a copy that outlives it */

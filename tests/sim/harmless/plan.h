@@ -54,8 +54,8 @@ enum plan_kind { KIND_UNARY, KIND_IDEMPOTENT, KIND_STREAM };
 
 enum plan_verdict {
   VERDICT_MUST,
-  /* The call may be sent to a node that is cut off, while a second node answers. It may then fail
-   * as UNAVAILABLE, unless a handler had begun it by begun_by_ms. */
+  /* A unary call may be sent to a node that is cut off, while a second node answers. It may then
+   * fail as UNAVAILABLE and "may have run", unless a handler had begun it by begun_by_ms. */
   VERDICT_BEGUN,
   VERDICT_MAY,
 };
@@ -84,7 +84,8 @@ struct plan_burst {
 
 struct plan {
   uint64_t seed;
-  bool has_apps_tags; /* workers have their role in apps.tags, not in cluster.tags */
+  bool has_apps_tags;    /* workers have their role in apps.tags, not in cluster.tags */
+  bool has_client_marks; /* callers mark idempotent methods too; never drawn */
   uint32_t host_count, caller_count, event_count, burst_count, call_count;
   struct plan_host hosts[PLAN_HOSTS]; /* in the order of their roles */
   struct plan_caller callers[PLAN_CALLERS];

@@ -10,5 +10,6 @@ struct record {
   uint32_t runs;               /* handlers that have begun it */
   uint64_t begun_ns, ended_ns; /* by its first handler; at its caller. 0: not yet */
   int code;                    /* enum rpcnet_code */
+  bool may_have_run;           /* as its error says */
   char text[256];              /* of an error */
 };

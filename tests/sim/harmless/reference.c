@@ -272,7 +272,9 @@ static enum plan_verdict verdict_at(const struct reference *r, const struct boun
     return may_owe && burst->takes_slot && 2.0 * e->for_ms + PROBE_MS > OWED_MS ? VERDICT_MAY
                                                                                 : VERDICT_MUST;
   }
-  /* Clause 3. Only the service marks a method as idempotent, and a silent node cannot say so. */
+  if (burst->kind == KIND_STREAM)
+    return VERDICT_MUST;
+  /* Clause 3. A silent node cannot pass on its service's mark of an idempotent method. */
   const bool has_other = peers_of(b, e->target) != 1u << e->target;
   return has_other && burst->at_ms <= e->at_ms + e->for_ms ? VERDICT_BEGUN : VERDICT_MUST;
 }

@@ -85,6 +85,19 @@ TEST_WITH(no_call_may_fail_when_servers_come_back_two_seconds_apart, start, tear
   assert_true(told_of[2].is_silent && !told_of[2].may_fail);
 }
 
+TEST_WITH(no_call_may_fail_while_the_other_server_answers_through_a_queue, start, teardown) {
+  call(0, 0, false);
+  call(1, 1, false);
+  w->host->link.delay_ns += 400 * MS;
+  cut(w->at[0], 20000);
+  call(2, 0, true);
+  run_ms(8000);
+  assert_true(told_of[2].is_silent && !told_of[2].may_fail);
+  w->host->link.delay_ns -= 400 * MS;
+  run_ms(6000);
+  assert_true(told_of[2].may_fail);
+}
+
 /* The server's window is full of lost packets, and its probe timeout has grown to seconds. */
 TEST_WITH(an_answer_goes_on_promptly_after_an_outage, start, teardown) {
   static const uint8_t bytes[200000];
