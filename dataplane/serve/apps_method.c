@@ -2,6 +2,7 @@
  * call. */
 #include "dataplane/serve/apps_priv.h"
 #include "util/err.h"
+#include "util/hash.h"
 #include "util/text.h"
 #include "wire/describe.h"
 #include "wire/rpc.h"
@@ -84,6 +85,7 @@ static int make(struct apps *a, enum rn_handler_kind kind, const char *name,
   rn_list_remove(&m->node);
   rn_list_push_back(&a->methods, &m->node);
   rn_desk_init(&m->desk, &a->admission);
+  m->desk.method = (uint32_t)rn_siphash((const uint8_t[16]){ 0 }, name, strlen(name));
   rn_timer_init(&m->gone, on_gone);
   limit(m);
   *out = m;

@@ -283,7 +283,7 @@ static inline bool call_passes(const struct rn_call *c, uint64_t rules) {
 }
 /* Whether rpc.access would let c call this method. */
 bool call_may(const struct rn_call *c, const char *method, size_t len);
-/* Sets `relayed`, `begun_ns` and the caller, of a call that has no rn_call. */
+/* Sets `from_proxy`, `begun_ns` and the caller, of a call that has no rn_call. */
 void arrival_complete(const struct rn_rpc_server *v, struct rn_rpc_arrival *a);
 void arrival_of(const struct rn_call *c, enum rn_handler_kind kind, const char *method, size_t len,
                 struct rn_rpc_arrival *a);
