@@ -1,10 +1,11 @@
-"""The servers and clients of bench/overload: the same sleeping handler with the package rpcnet, and with grpcio over TLS.
+"""The servers and clients of bench/overload and bench/attach: the same sleeping handler with the package rpcnet, and with grpcio over TLS.
 
 usage: python_jobs.py serve STACK PORT CERTS PLACES JOB_S
        python_jobs.py call STACK PORT CERTS
 
 STACK is rpcnet or grpcio. Each prints "ready". A client then reads loads, one line of JSON each: the times at which calls are due, their
-deadline, and their tries. It prints when each call began and ended, and whether it succeeded."""
+deadline, and their tries. It prints when each call began and ended, and whether it succeeded. With a JOB_S of 0, each call
+names its own job time, from the load's `jobs`. grpcio also serves without TLS, at PORT + 100."""
 import asyncio
 import json
 import os
@@ -22,7 +23,7 @@ Caller = Callable[..., Awaitable[object]]
 
 async def serve(stack: str, port: str, certs: Path, places: int, job_s: float) -> None:
     def job(request: bytes, _: object) -> bytes:
-        time.sleep(job_s)
+        time.sleep(job_s or float(request))
         return request
 
     if stack == "rpcnet":
@@ -38,6 +39,7 @@ async def serve(stack: str, port: str, certs: Path, places: int, job_s: float) -
         server = grpc.server(ThreadPoolExecutor(places))
         server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler("Bench", {"job": grpc.unary_unary_rpc_method_handler(job)})])
         server.add_secure_port(f"127.0.0.1:{port}", grpc.ssl_server_credentials([((certs / "node.key").read_bytes(), (certs / "node.crt").read_bytes())]))
+        server.add_insecure_port(f"127.0.0.1:{int(port) + 100}")
         server.start()
     print("ready", flush=True)
     await asyncio.Event().wait()
@@ -55,21 +57,22 @@ def connect(stack: str, port: str, certs: Path) -> tuple[Caller, type[Exception]
     return channel.unary_unary("/Bench/job"), grpc.RpcError
 
 
-async def succeeds(connection: tuple[Caller, type[Exception]], deadline_s: float) -> bool:
+async def succeeds(connection: tuple[Caller, type[Exception]], deadline_s: float, job_s: float = 0) -> bool:
     call, error = connection
     began_s = time.monotonic()
     try:
-        await call(b"job", timeout=deadline_s)
+        await call(b"%g" % job_s, timeout=deadline_s)
     except error:
         return False
     return time.monotonic() - began_s <= deadline_s
 
 
-async def offer(connections: list[tuple[Caller, type[Exception]]], due: list[float], deadline_s: float, tries: int) -> list[tuple[float, float, bool]]:
+async def offer(connections: list[tuple[Caller, type[Exception]]], due: list[float], deadline_s: float, tries: int,
+                jobs: list[float] | None = None) -> list[tuple[float, float, bool]]:
     async def one(index: int) -> tuple[float, float, bool]:
         began_s, ok = time.monotonic(), False
         for _ in range(tries):
-            ok = ok or await succeeds(connections[index % CONNECTIONS], deadline_s)
+            ok = ok or await succeeds(connections[index % CONNECTIONS], deadline_s, jobs[index] if jobs else 0)
         return began_s - start_s, time.monotonic() - start_s, ok
 
     start_s, tasks = time.monotonic(), []
