@@ -204,7 +204,6 @@ bool rn_rpc_server_knows(const struct rn_rpc_server *v, const char *method, size
 }
 
 void arrival_complete(const struct rn_rpc_server *v, struct rn_rpc_arrival *a) {
-  a->relayed = (a->context.has & RN_HAS(CALLER_ADDR)) != 0;
   a->from_proxy = a->context.caller_addr.family != 0;
   a->begun_ns = server_now(v);
   fill_caller(a->s, &a->context);
@@ -215,7 +214,6 @@ void arrival_of(const struct rn_call *c, enum rn_handler_kind kind, const char *
   const bool begun = c->state != CALL_READING;
   a->kind = kind;
   a->forwarded = false;
-  a->relayed = call_has_context(c) && (c->context.has & RN_HAS(CALLER_ADDR)) != 0;
   a->from_proxy = slow_is_relayed(c);
   a->meter_idx = c->meter_idx;
   a->s = c->s;

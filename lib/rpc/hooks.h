@@ -15,7 +15,6 @@
 struct rn_rpc_arrival {
   enum rn_handler_kind kind;
   bool forwarded;     /* the diversion takes it */
-  bool relayed;       /* the caller in `context` is the word of a trusted director */
   bool from_proxy;    /* the peer has named another caller, believed or not */
   uint16_t meter_idx; /* of the method; RN_METER_OTHER if it is forwarded or unknown */
   struct rn_quic_stream *s;
@@ -23,8 +22,8 @@ struct rn_rpc_arrival {
   size_t method_bytes;
   size_t params_bytes; /* unary, not forwarded */
   /* Also over h3. CALLER_ADDR is always there, and CALLER_NAMES if the caller has a certificate.
-   * They are the peer's own, unless `relayed`. context.fields are the block's fields as they came,
-   * so they may hold a caller that was not believed. Use deadline_ns in place of TIME_LEFT. */
+   * They are the peer's own, or a trusted director's word. context.fields are the block's fields as
+   * they came, so they may hold a caller that was not believed. deadline_ns replaces TIME_LEFT. */
   struct rn_context context;
   uint64_t begun_ns;    /* when the request was complete, or the stream's name had come */
   uint64_t deadline_ns; /* the caller's own, on the wheel's clock; 0: none */

@@ -50,7 +50,7 @@ static void on_ended(void *ctx, const struct rn_rpc_arrival *a, const struct rn_
   struct rn_context x = a->context;
   size_t bytes = rn_context_put(&x, block, sizeof(block));
   CHECK(bytes == 0 || rn_context_get(block, bytes, &x, &bytes) == RN_OK);
-  CHECK(!a->relayed && x.caller_addr.port == 1 && x.caller_names_bytes == 0);
+  CHECK(x.caller_addr.port == 1 && x.caller_names_bytes == 0);
   CHECK(e->code < RN_CODE_COUNT && fuzz_utf8_ok((const uint8_t *)e->text, e->text_bytes));
   *(uint64_t *)ctx += hash_of((const uint8_t *)a->method, a->method_bytes);
 }

@@ -254,11 +254,7 @@ void peer_fail(struct rn_pool *p, struct pool_peer *peer, int err) {
   struct rn_list all;
   rn_list_init(&all);
   /* Take the list first, so that a waiter that waits again from within done is not failed again. */
-  while (!rn_list_empty(&peer->waiters)) {
-    struct rn_list *n = peer->waiters.next;
-    rn_list_remove(n);
-    rn_list_push_back(&all, n);
-  }
+  rn_list_append(&all, &peer->waiters);
   bool was_busy = peer->busy;
   peer->busy = true;
   while (!rn_list_empty(&all)) {

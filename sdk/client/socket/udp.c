@@ -336,10 +336,8 @@ static void send_one_by_one(struct rn_udp *u, const struct batch *b) {
 void rn_udp_flush(struct rn_udp *u) {
   struct mmsghdr msgs[TX_BATCHES];
   struct rn_sys_udp_room rooms[TX_BATCHES];
-  for (uint32_t i = 0; i < u->batch_count; i++) {
+  for (uint32_t i = 0; i < u->batch_count; i++)
     fill_msg(u, &u->batches[i], &msgs[i], &rooms[i]);
-    u->stats.tx_datagrams += u->batches[i].of.segs;
-  }
   for (uint32_t done = 0, end = 0; done < u->batch_count;) {
     const struct batch *b = &u->batches[done];
     while (end < u->batch_count && u->batches[end].socket == b->socket)
@@ -374,10 +372,8 @@ static size_t split(struct rn_udp *u, const struct rn_socket *s, struct mmsghdr 
   rn_socket_from_native(m->msg_name, s->mapped, &d.path.remote);
   if (d.path.local.family == 0)
     d.path.local.family = d.path.remote.family;
-  if (seg == 0 || (m->msg_flags & MSG_TRUNC) != 0) {
-    u->stats.rx_truncated++;
+  if (seg == 0 || (m->msg_flags & MSG_TRUNC) != 0)
     return n;
-  }
   while (left > 0 && n < RX_DGRAMS_MAX) {
     d.len = left < seg ? left : seg;
     u->stamps_ns[n] = notes.stamp_ns;
@@ -459,10 +455,8 @@ static size_t read_sockets(struct rn_udp *u) {
 }
 
 size_t rn_udp_rx(struct rn_udp *u, struct rn_dgram **out) {
-  const size_t n = u->crowd != NULL ? read_crowd(u) : read_sockets(u);
-  u->stats.rx_datagrams += n;
   *out = u->dgrams;
-  return n;
+  return u->crowd != NULL ? read_crowd(u) : read_sockets(u);
 }
 
 /* ---- as a client's io ---- */

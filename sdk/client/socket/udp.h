@@ -20,7 +20,7 @@
 struct rn_udp;
 
 struct rn_udp_stats {
-  uint64_t rx_datagrams, tx_calls, tx_datagrams, tx_errors, rx_truncated;
+  uint64_t tx_calls, tx_errors;
 };
 
 /* Binds to local (port 0: any). Its family decides what the socket reaches: IPv4, IPv6, or both if

@@ -13,7 +13,7 @@ static struct seen {
   uint32_t runs, cancels, admits, ends, taken;
   struct rn_call *kept;
   char address[RN_ADDR_TEXT_BYTES], names[400];
-  bool refuses, relayed;
+  bool refuses;
   struct rn_rpc_ending ending;
   char ended_method[32];
   uint64_t note, deadline_ns;
@@ -585,7 +585,6 @@ static void take(void *ctx, void *route, const struct rn_rpc_arrival *a, const u
   (void)ctx, (void)route, (void)fin;
   assert_int_equal(bytes[0], a->kind == RN_HANDLER_UNARY ? 7 : a->method_bytes);
   seen.taken++;
-  seen.relayed = a->relayed;
   seen.deadline_ns = a->deadline_ns;
   note_caller(&a->context);
   rn_quic_stream_consume(a->s, len);
@@ -608,7 +607,7 @@ TEST_WITH(the_diversion_gets_admitted_calls_with_the_believed_caller, begin_cert
       send_raw(wire, put_call(&x, "far", 0), i % 3 == 0 ? 999 : 5, true);
       run_ms(25);
     }
-    assert_true(seen.taken == i + 1 && seen.admits == i + 1 && seen.relayed == (i >= 3));
+    assert_true(seen.taken == i + 1 && seen.admits == i + 1);
     assert_string_equal(seen.address, i >= 3 ? "192.0.2.9:9" : "10.0.0.1:4000");
     assert_in_range(seen.deadline_ns - net_now(w.net), 960 * MS, 990 * MS);
   }
