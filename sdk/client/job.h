@@ -53,6 +53,7 @@ struct rn_job {
   char *cause; /* why the job is held back, or why `conn` has ended; else NULL */
 
   struct rn_detour detour;
+  uint32_t drain_serial; /* of the connection that last refused the job for a drain */
   struct rn_retry retry;
   uint8_t state;    /* enum rn_job_state */
   bool early;       /* it may be sent as early data */

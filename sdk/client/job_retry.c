@@ -42,6 +42,14 @@ static bool finds_other_server(struct rn_job *job, enum rn_setback_kind kind) {
   return kind == RN_SETBACK_UNSERVED && job->has_standby;
 }
 
+/* A drain may last an hour, and the dialler's pauses pace new connections. So refusals add up only
+ * on one connection, where a director may be passing on those of its worker. */
+static void note_drain(struct rn_job *job) {
+  if (job->drain_serial != job->peer->dialler.serial)
+    job->retry.refusals = 0;
+  job->drain_serial = job->peer->dialler.serial;
+}
+
 /* False: the error is final. */
 static bool goes_on(struct rn_job *job, struct rn_rpc_client_call *ended, struct rn_setback s,
                     int32_t code, struct rn_bin_str text) {
@@ -73,6 +81,8 @@ bool rn_job_takes_error(struct rn_job *job, struct rn_rpc_client_call *ended,
   const int32_t code = rn_answer_error_code(st, text, len);
   if (rn_setback_says_not_run(st, text, len, job->method))
     rn_job_not_run(job);
+  if (s.kind == RN_SETBACK_DRAINING && job->choice == NULL)
+    note_drain(job);
   if (goes_on(job, ended, s, code, (struct rn_bin_str){ text != NULL ? text : "", len }))
     return true;
   if (code == RPCNET_CODE_UNAVAILABLE && job->choice == NULL) {

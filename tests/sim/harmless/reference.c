@@ -14,7 +14,6 @@
 #include "plan.h"
 
 /* Times that the manual states. */
-#define GRACE_MS    60000.0 /* a call waits this long for a service that has gone */
 #define OWED_MS     5000.0  /* a client that owes the rest of a message keeps its slot this long */
 #define IDLE_MS     30000.0 /* quic.max_idle_timeout */
 #define ANNOUNCE_MS 3000.0  /* a node tells the cluster before it drains */
@@ -254,17 +253,11 @@ static bool grow(const struct reference *r, struct bound *b) {
 }
 
 /* What the contract allows for a call that meets the event, whatever its deadline. */
-static enum plan_verdict verdict_at(const struct reference *r, const struct bound *b,
-                                    const struct plan_event *e) {
+static enum plan_verdict verdict_at(const struct bound *b, const struct plan_event *e) {
   const struct plan_burst *burst = b->burst;
   const bool may_repeat = burst->kind == KIND_IDEMPOTENT;
   if (e->kind == EVENT_CRASH) /* clause 3 */
     return may_repeat || burst->at_ms > e->at_ms ? VERDICT_MUST : VERDICT_MAY;
-  /* Clause 1. The gateway waits as long for its server as a call does for a service. */
-  if (e->kind == EVENT_RESTART && (has(b->workers, e->target) || b->caller->path == PATH_GATEWAY))
-    return (peers_of(b, e->target) & ~hosts_away(r, b)) == 0 && away_ms(r, e) > GRACE_MS
-               ? VERDICT_MAY
-               : VERDICT_MUST;
   if (e->kind != EVENT_OUTAGE)
     return VERDICT_MUST;
   if (e->target == b->caller->host) { /* clause 5 */
@@ -283,7 +276,7 @@ static void judge(const struct reference *r, const struct bound *b, struct plan_
   out->reference_ms = (uint32_t)ceil(b->end_ms - out->at_ms);
   out->verdict = b->caller->manner == MANNER_HARMLESS ? VERDICT_MUST : VERDICT_MAY;
   for (const struct plan_event *e = r->plan->events; e < r->events_end; e++) {
-    const enum plan_verdict verdict = meets(r, b, e) ? verdict_at(r, b, e) : VERDICT_MUST;
+    const enum plan_verdict verdict = meets(r, b, e) ? verdict_at(b, e) : VERDICT_MUST;
     if (verdict > out->verdict)
       out->verdict = verdict;
     if (verdict == VERDICT_BEGUN)

@@ -66,6 +66,19 @@ bool plan_restart(struct plan *p, uint64_t seed) {
     add_event(p, EVENT_RESTART, WORKER, 1000, 1000);
     add_event(p, EVENT_OUTAGE, WORKER, 9900, 10000);
     return true;
+  case 5: /* the only server refuses calls for minutes, on one connection after another */
+    add_call(p, PATH_DIRECT, WORKER, 0, 200000);
+    add_event(p, EVENT_RESTART, WORKER, 2000, 1000);
+    add_call(p, PATH_DIRECT, WORKER, 6000, 10);
+    add_call(p, PATH_GATEWAY, WORKER, 6000, 10);
+    return true;
+  case 6: /* the same with the only director */
+    add_event(p, EVENT_ADD, SECOND_DIRECTOR, 900000, 0);
+    add_call(p, PATH_FORWARDED, DIRECTOR, 0, 200000);
+    add_event(p, EVENT_RESTART, DIRECTOR, 2000, 1000);
+    add_call(p, PATH_GATEWAY, DIRECTOR, 1000, 10);
+    add_waiting_calls(p, 10000);
+    return true;
   default:
     return false;
   }
