@@ -207,8 +207,8 @@ static bool has_call(const struct rn_quic_conn *c, bool (*fits)(const struct rn_
   return false;
 }
 
-/* Silence may mean an outage or an exit. Our library acknowledges a response before its program
- * can exit, but other clients often do not, and would make every stop slow. */
+/* Silence may mean an outage or an exit. Clients often exit or rest before they have acknowledged
+ * their last response, and would make every stop slow. Proxies do not. */
 void rn_quic_drain(struct rn_quic *q) {
   if (q->takes_none)
     return;
@@ -216,8 +216,8 @@ void rn_quic_drain(struct rn_quic *q) {
   q->drain_ns = clock_ns(q);
   for (struct rn_quic_conn *c = q->conns; c < q->conns + q->conn_fresh; c++) {
     if (c->state == CONN_READY)
-      c->is_owed = has_call(c, is_running) ||
-                   (rn_quic_conn_has_blocks(c) && (brief_waits(c) || has_call(c, is_in_flight)));
+      c->is_owed =
+          has_call(c, is_running) || (c->is_proxy && (brief_waits(c) || has_call(c, is_in_flight)));
   }
 }
 

@@ -23,3 +23,9 @@ void rn_quic_drain(struct rn_quic *q);
 /* Whether a client may still lack a response to a call from before the drain. That lasts until it
  * acknowledges the response, or its connection ends. Looks at each connection. */
 bool rn_quic_drain_waits(const struct rn_quic *q);
+
+/* room.c: for send segments, ends only connections that do not read. */
+rn_share_make_room room_of_segs;
+
+/* room.c: whether c is a proxy's, and may exceed its share of the heap. It loses calls. */
+bool room_spares_proxy(struct rn_quic_conn *c);

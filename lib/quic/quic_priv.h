@@ -332,7 +332,7 @@ struct rn_quic {
   ngtcp2_callbacks cb_server, cb_client;
 
   struct backlog backlog;
-  uint64_t answered_ns;     /* when any connection that we dialled last read a datagram */
+  uint64_t answered_ns; /* when any connection that we dialled last read a datagram */
   /* That connection. It may have ended since. */
   struct rn_quic_conn *answerer;
   struct rn_list dirty;     /* connections that may have something to send, oldest first */
@@ -668,10 +668,6 @@ static inline bool conn_is_alive(const struct rn_quic_conn *c) {
 /* The values that ngtcp2 reported when c was packed. */
 const ngtcp2_conn_info *packed_info(const struct rn_quic_conn *c);
 uint64_t packed_streams_left(const struct rn_quic_conn *c);
-
-/* room.c: rn_share_config.make_room for send segments: ends only connections that do not read. */
-rn_share_make_room room_of_segs;
-bool room_spares_proxy(struct rn_quic_conn *c); /* room.c: may c exceed its share of the heap? */
 
 /* path.c */
 void path_to_native(const struct rn_path *p, struct native_path *out);

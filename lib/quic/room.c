@@ -1,5 +1,6 @@
 /* lib/quic/room.c: chooses the connection that ends when a pool that all share is short
  * (util/share.h). A proxy keeps its connection, and loses calls of its largest caller. */
+#include "quic/overdue.h"
 #include "quic/quic_priv.h"
 #include "quic/window.h"
 

@@ -5,6 +5,7 @@
  *
  * ngtcp2 needs its buffer for a decrypted packet only while it reads that packet. So all
  * connections share one, rn_quic.plain, which is no block. */
+#include "quic/overdue.h"
 #include "quic/quic_priv.h"
 
 #include <assert.h>

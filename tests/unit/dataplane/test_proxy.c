@@ -523,6 +523,23 @@ static void queued_calls_outlast_the_last_worker_by_the_grace(void **state) {
   assert_int_equal(count_good(o, 4), 3);
 }
 
+static void the_grace_begins_when_the_drain_ends(void **state) {
+  static struct rn_msg away = { .type = RN_MSG_WORKER_AWAY };
+  struct outcome o = { 0 };
+  (void)state;
+  assert_int_equal(rn_module_director.message(director, &away), RN_ERR_CORRUPT);
+  away.tail_bytes = sizeof(struct rn_tags);
+  workers_are(0, 0);
+  begin_jobs(&o, 1, 1);
+  for (int i = 0; i < 5; i++) {
+    assert_int_equal(rn_module_director.message(director, &away), RN_OK);
+    run_ms(200);
+  }
+  assert_int_equal(o.done, 0);
+  run_ms(250);
+  assert_non_null(strstr(o.text, "director.grace"));
+}
+
 static void suspects_get_new_calls_but_none_that_can_wait_for_a_better_worker(void **state) {
   struct outcome o[4] = { 0 };
   (void)state;
@@ -676,6 +693,7 @@ int main(void) {
     CASE(another_call_is_not_repeated_after_unknown_method, start_once),
     CASE(a_method_that_no_worker_has_stays_unknown, start),
     CASE(a_draining_director_serves_the_queue_of_clients_that_cannot_retry, start_queueing),
+    CASE(the_grace_begins_when_the_drain_ends, start_once),
     CASE(new_calls_wait_out_the_grace_of_an_idle_worker, start_once),
     CASE(a_slow_upload_loses_its_place_to_a_call_that_waits, start_queueing),
     CASE(an_upload_above_the_least_rate_keeps_its_place, start_queueing),

@@ -3,6 +3,7 @@
 #include "rn_cases.h"
 
 #include "forward_world.h"
+#include "quic/overdue.h"
 #include "rpc/server_priv.h"
 
 #define ITEMS 20000u /* of count_stream: 300 KB */
@@ -232,4 +233,21 @@ TEST_WITH(an_answer_counts_as_unsent_until_its_last_byte_has_left, setup, teardo
   run_ms(1000);
   assert_int_equal(rn_quic_stats(world->workers[0].base.q)->answers_unsent, 0);
   expect_end(&o, (size_t)6 * ITEMS, RN_OK);
+}
+
+TEST_WITH(a_client_that_exits_with_its_response_does_not_hold_a_drain, setup, teardown) {
+  struct rn_quic *q = world->dir.base.q;
+  struct outcome o = { 0 };
+  call(&o, "echo", "x", 1);
+  while (o.done == 0)
+    run_ms(1);
+  const uint64_t now_ns = net_now(world->net);
+  world->client.host->link.holes[0] = (struct net_hole){ now_ns, now_ns + 4000 * MS };
+  run_ms(100);
+  rn_quic_drain(q);
+  assert_true(rn_quic_drain_waits(q));
+  run_ms(3100);
+  assert_false(rn_quic_drain_waits(q));
+  run_ms(6000);
+  forget(&o);
 }
