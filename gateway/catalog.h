@@ -12,7 +12,7 @@
 
 #include <rpcnet/client.h>
 
-#include "tools/call/typed.h"
+#include "codec/typed.h"
 #include "util/list.h"
 #include "util/wheel.h"
 

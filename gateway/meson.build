@@ -6,7 +6,6 @@ rpcnet_gateway = []
 if with_gateway
   rpcnet_gateway = executable('rpcnet-gateway',
     'answer.c', 'buffer.c', 'catalog.c', 'conn.c', 'exchange.c', 'h1.c', 'h2.c', 'health.c', 'input.c', 'listen.c', 'loop.c', 'main.c', 'metrics.c', 'options.c', 'sandbox.c', 'tcp.c', 'tls.c', 'uploads.c', 'upstream.c',
-    '../tools/call/typed.c',
     c_args: version_arg, include_directories: inc, install: true,
     dependencies: [gateway_needs, cert_dep, codec_dep, config_values_dep, http_dep, library_dep, sys_dep, dep_ssl, dep_crypto, dep_yyjson, dependency('threads')])
 endif

@@ -3,7 +3,7 @@
 codec_sources = files('bincode.c', 'bincode_table.c', 'block.c', 'codec.c', 'debug.c', 'debug_read.c', 'decimal.c', 'description.c', 'form.c', 'form_bytes.c', 'form_chrono.c', 'form_net.c', 'form_std.c',
   'json.c', 'model_read.c', 'model_write.c', 'msgpack.c', 'utf8.c')
 codec_needs = [dependency('yyjson'), dependency('msgpack-c').partial_dependency(compile_args: true)] # we use only its headers
-codec_lib = static_library('rpcnet-codec', codec_sources, files('typed_server.c', 'typed_client.c'),
+codec_lib = static_library('rpcnet-codec', codec_sources, files('typed.c', 'typed_server.c', 'typed_client.c'),
   include_directories: inc, dependencies: codec_needs, gnu_symbol_visibility: 'hidden', pic: true,
   override_options: 'b_lto=false', # so that each compiler can use the archive
   install: true)

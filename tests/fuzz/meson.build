@@ -49,7 +49,7 @@ fuzz_targets = {
 }
 fuzz_more = {
   'app': files('quic_model.c'),
-  'description': files('../../tools/call/show.c', '../../tools/call/terminal.c', '../../tools/call/typed.c'),
+  'description': files('../../tools/call/show.c', '../../tools/call/terminal.c'),
   'endpoint': files('duo.c', 'forge.c'),
   'ops': files('duo.c'),
   'control': files('../../tools/ctl/rpcnetctl_columns.c', '../../tools/ctl/rpcnetctl_print.c'),

@@ -1,7 +1,7 @@
 /* tools/call/catalog.h: which methods there are, and their descriptions. They come from the
  * server's rpcnet.describe, or from a definition. Each function prints its own errors. */
 #pragma once
-#include "tools/call/typed.h"
+#include "codec/typed.h"
 
 struct rn_catalog {
   const char *definition; /* as from rn_definition_read. NULL: ask the server */

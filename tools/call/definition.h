@@ -1,6 +1,6 @@
 /* tools/call/definition.h: the descriptions of a service that cannot describe itself. */
 #pragma once
-#include "tools/call/typed.h"
+#include "codec/typed.h"
 
 /* Returns what `rpcnet-gen --describe` prints for the file: a line for each method, and a NUL. A
  * file that has such lines already is taken as it is. codec may be NULL. NULL: the reason is

@@ -7,7 +7,7 @@
 #include <rpcnet/client.h>
 
 #include "tools/call/feeder.h"
-#include "tools/call/typed.h"
+#include "codec/typed.h"
 
 #define ITEM_MAX ((size_t)1 << 20)
 

@@ -3,7 +3,7 @@
 #pragma once
 #include <stdio.h>
 
-#include "tools/call/typed.h"
+#include "codec/typed.h"
 
 /* One line without its newline, such as "Kv.get(GetRequest) -> Result<Entry, KvError>". */
 void rn_show_signature(FILE *to, const struct rn_description *d);

@@ -1,4 +1,4 @@
-/* tools/call/typed.h: converts the messages of a typed method from and to JSON. */
+/* lib/codec/typed.h: converts the messages of a typed method from and to JSON. */
 #pragma once
 #include <stdbool.h>
 

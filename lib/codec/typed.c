@@ -1,5 +1,5 @@
-/* tools/call/typed.c */
-#include "tools/call/typed.h"
+/* lib/codec/typed.c */
+#include "codec/typed.h"
 
 #include <stdlib.h>
 
