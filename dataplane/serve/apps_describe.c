@@ -1,18 +1,92 @@
 /* dataplane/serve/apps_describe.c: answers for a service's describer from the annex of one of its
- * threads (attach/annex.h), because all of them may be in handlers. */
+ * threads (attach/annex.h), because all of them may be in handlers. The schema of a method comes
+ * from there too. Each attachment has its own, so a call is checked only when it is given to one. */
 #include "dataplane/serve/apps_priv.h"
+#include "rpc/describe.h"
 
-void apps_describe(struct rn_call *rpc, const uint8_t *name, size_t len) {
-  const struct app_method *m = RN_LIST_ENTRY(rn_call_handler(rpc), struct app_method, handler);
+struct description {
+  const char *text; /* NULL: there is none */
+  size_t len;
+};
+
+static struct description description_in(const struct attached *app, const char *method) {
+  struct description d = { 0 };
+  if (app->reads_up && app->annex != NULL)
+    d.text = rn_annex_find(app->annex, method, strlen(method), &d.len);
+  return d;
+}
+
+static uint64_t schema_in(const struct attached *app, const struct app_method *m,
+                          const struct rn_call *rpc) {
+  const struct description d = description_in(app, m->name);
+  if (d.text != NULL)
+    return rn_schema_hash(d.text, d.len);
+  const struct rn_handler *h = rn_rpc_describer(rpc, m->name);
+  if (h == NULL || h->request != apps_describe)
+    return RN_SCHEMA_PLAIN;
+  const struct app_method *describer = RN_LIST_ENTRY(h, struct app_method, handler);
+  return ((describer->desk.runners | describer->leavers) & app_bit(app)) != 0
+             ? RN_SCHEMA_UNDESCRIBED
+             : RN_SCHEMA_PLAIN;
+}
+
+bool apps_schema_fits(const struct attached *app, const struct app_call *c, uint64_t wanted) {
+  uint64_t *own = &c->method->schemas[app->idx];
+  if (c->method->handler.request == apps_describe || (*own != 0 && rn_schema_fits(wanted, *own)))
+    return true;
+  *own = schema_in(app, c->method, c->rpc); /* a description may have come after its method */
+  return rn_schema_fits(wanted, *own);
+}
+
+void apps_schema_refuse(struct apps *a, const struct attached *app, struct app_call *c) {
+  struct rn_call *rpc = c->rpc;
+  const uint64_t own = c->method->schemas[app->idx];
+  if (c->past > PAST_GIVEN) {
+    apps_queue_refuse(a, c, RN_REASON_APP_LOST);
+    return;
+  }
+  apps_call_free(a, c);
+  rn_rpc_refuse_schema(rpc, own);
+}
+
+/* NULL: no attachment serves it. */
+static struct app_method *served(const struct apps *a, const uint8_t *name, size_t len) {
+  for (const struct rn_list *n = a->methods.next; n != &a->methods; n = n->next) {
+    struct app_method *m = RN_LIST_ENTRY(n, struct app_method, node);
+    if (m->desk.runners != 0 && strlen(m->name) == len && memcmp(m->name, name, len) == 0)
+      return m;
+  }
+  return NULL;
+}
+
+/* Of the versions of m that are attached, the one that the caller asks for. */
+static struct description nearest(struct app_method *m, const struct rn_call *rpc) {
+  const uint64_t wanted = rn_rpc_schema(rpc);
+  const struct attached *best = NULL;
   for (uint64_t left = m->desk.runners; left != 0; left &= left - 1) {
     const struct attached *app = &m->apps->apps[__builtin_ctzll(left)];
-    size_t bytes = 0;
-    const bool is_mapped = app->reads_up && app->annex != NULL;
-    const char *text = is_mapped ? rn_annex_find(app->annex, name, len, &bytes) : NULL;
-    if (text != NULL) {
-      rn_call_reply(rpc, text, bytes);
-      return;
-    }
+    uint64_t *own = &m->schemas[app->idx];
+    if (!rn_schema_is_hash(*own))
+      *own = schema_in(app, m, rpc);
+    if (rn_schema_is_hash(*own) &&
+        (best == NULL || rn_schema_is_nearer(wanted, *own, m->schemas[best->idx])))
+      best = app;
+  }
+  return best != NULL ? description_in(best, m->name) : (struct description){ 0 };
+}
+
+void apps_describe(struct rn_call *rpc, const uint8_t *name, size_t len) {
+  const struct app_method *describer =
+      RN_LIST_ENTRY(rn_call_handler(rpc), struct app_method, handler);
+  struct app_method *m = served(describer->apps, name, len);
+  const struct description d = m != NULL ? nearest(m, rpc) : (struct description){ 0 };
+  if (d.text != NULL) {
+    rn_call_reply(rpc, d.text, d.len);
+    return;
+  }
+  if (m != NULL && (m->desk.runners & describer->desk.runners) == 0) {
+    rn_rpc_describe_plain(rpc);
+    return;
   }
   /* The call came for rpcnet.describe, so the server has not shown it to `admit`. */
   struct app_call **admitted = (struct app_call **)rn_call_scratch(rpc);

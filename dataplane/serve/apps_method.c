@@ -239,6 +239,7 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
   a->apps[app->idx].has_declared |= (m->desk.declared & app_bit(app)) != 0;
   m->idempotent = s->idempotent ? m->idempotent | app_bit(app) : m->idempotent & ~app_bit(app);
   m->numbers[app->idx] = (uint16_t)s->number;
+  m->schemas[app->idx] = 0;
   return RN_OK;
 }
 

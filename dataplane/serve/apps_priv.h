@@ -8,7 +8,7 @@
  *   apps_down.c    messages to an application
  *   apps_up.c      messages from an application
  *   apps_room.c    long answers and items that wait for memory
- *   apps_describe.c descriptions, from the annex
+ *   apps_describe.c descriptions and schemas, from the annex
  *
  * A call, from the head of its request:
  *
@@ -71,6 +71,7 @@ struct app_method {
   uint8_t state;                        /* enum app_method_state */
   uint16_t numbers[RN_ATTACH_APPS_MAX]; /* the attachments' numbers for it, by place */
   char name[RN_MSG_APP_SERVE_TAIL_MAX + 1];
+  uint64_t schemas[RN_ATTACH_APPS_MAX]; /* by place, as apps_schema_fits last found; 0: not yet */
 };
 
 /* ---- attachments ---- */
@@ -320,7 +321,8 @@ void apps_queue_publish(struct apps *a, struct rn_lcore_stats *out);
 int apps_push(struct apps *a, struct attached *app, enum rn_attach_down type,
               const struct rn_attach_head *head, const void *bytes, size_t len);
 /* Gives c to an attachment, and sends as much of the params as fits into one message. Errors as
- * apps_push, or RN_ERR_LIMIT: no memory; then nothing was sent. */
+ * apps_push, or RN_ERR_LIMIT: no memory, or RN_ERR_PROTO: c names another schema. Then nothing
+ * was sent. */
 int apps_give(struct apps *a, struct attached *app, struct app_call *c);
 /* A message about c is still to be sent. */
 void apps_due(struct app_call *c);
@@ -356,3 +358,7 @@ void apps_room_came(struct rn_call *rpc);
 /* apps_describe.c */
 /* The function `request` of a service's describer (wire/describe.h). */
 void apps_describe(struct rn_call *rpc, const uint8_t *name, size_t len);
+/* Whether c, which names the schema `wanted`, may run in this attachment (wire/schema.h). */
+bool apps_schema_fits(const struct attached *app, const struct app_call *c, uint64_t wanted);
+/* Refuses and frees c, after apps_schema_fits has said no. */
+void apps_schema_refuse(struct apps *a, const struct attached *app, struct app_call *c);

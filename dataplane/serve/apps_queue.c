@@ -61,7 +61,10 @@ uint32_t apps_queue_give_ready(struct apps *a, struct attached *app) {
   for (; !rn_list_empty(&app->ready); n++) {
     struct app_call *c = RN_LIST_ENTRY(app->ready.next, struct app_call, node);
     rn_list_remove(&c->node);
-    if (apps_give(a, app, c) != RN_OK) {
+    const int err = apps_give(a, app, c);
+    if (err == RN_ERR_PROTO) {
+      apps_schema_refuse(a, app, c);
+    } else if (err != RN_OK) {
       rn_list_push_front(&app->ready, &c->node);
       break;
     }

@@ -1,13 +1,15 @@
 /* dataplane/serve/describe.c: rpcnet.describe on a director, which asks its workers.
  *
- *   about a method   its route's workers get the same question; the first description is the answer
- *   the list         a few workers of each route send theirs. Of each list, the director keeps the
- *                    methods that it would send to that route, and that the client may call
+ *   about a method   its route's workers get the same question; a description is the answer
+ *   the list         a few workers for each set of methods send theirs. Of each list, the director
+ *                    keeps the methods that it would send to that worker, and that the client may
+ *                    call
  *
  * The module takes the place of the built-in handler (rpc/describe.h), which still answers for the
- * director's own methods. A fan-out of its own does the asking. In place of a worker's id it gets
- * the pattern of the route, so the answers say by themselves what they are about. */
-#include <assert.h>
+ * director's own methods. A fan-out of its own does the asking. For a list, a worker's id is its
+ * key in decimal. For a method it is empty. So the answers say what they are about. */
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "dataplane/serve/director.h"
@@ -19,15 +21,14 @@
 #include "wire/bincode.h"
 #include "wire/context.h"
 
-#define ASKED_PER_ROUTE 4u
-#define CALLS           64u
-#define ASKS            2048u
-#define ANSWER_BYTES    (8u << 20) /* of all workers together */
-#define BODY_BYTES      (32u << 20)
-#define TIMEOUT_NS      UINT64_C(2000000000)
-#define SLOTS           (UINT64_C(2) * RN_DESCRIBE_LINES_MAX)
-
-static_assert(RN_ROUTE_TEXT_MAX <= RN_FANOUT_ID_MAX, "a pattern fits in place of an id");
+#define ASKED_ALIKE  4u /* of the workers that announce the same methods */
+#define ASKED_MOST   512u
+#define CALLS        64u
+#define ASKS         2048u
+#define ANSWER_BYTES (8u << 20) /* of all workers together */
+#define BODY_BYTES   (32u << 20)
+#define TIMEOUT_NS   UINT64_C(2000000000)
+#define SLOTS        (UINT64_C(2) * RN_DESCRIBE_LINES_MAX)
 
 struct describe {
   struct rn_handler handler;
@@ -40,8 +41,10 @@ struct describe {
   uint32_t rotation; /* so that the next call asks other workers */
 
   /* The workers for the call that begins. */
-  struct rn_fanout_worker chosen[RN_CONFIG_ROUTES_MAX * ASKED_PER_ROUTE];
+  const struct rn_bal_worker *chosen[ASKED_MOST];
   uint32_t chosen_count;
+  bool is_for_list;
+  char id[sizeof("18446744073709551615")];
 
   /* The list that is being made. */
   const struct rn_call *asker;
@@ -64,26 +67,49 @@ static bool has_offer(const struct rn_bal_worker *w) {
   return memcmp(&w->offer, &(struct rn_offer){ 0 }, sizeof(w->offer)) != 0;
 }
 
-/* Chooses workers of a route. First come workers that announce different methods, because the
- * workers of a route need not be alike. Others make up the number: a worker may be down, or be one
- * that cannot describe itself. method_key 0: for the list. */
-static void choose(struct describe *d, uint32_t place, const char *id, uint64_t method_key) {
+static bool are_alike(const struct rn_bal_worker *a, const struct rn_bal_worker *b) {
+  return memcmp(&a->offer, &b->offer, sizeof(a->offer)) == 0 && has_offer(a);
+}
+
+/* Whether some[] has w itself, or `enough` workers that announce the same methods. */
+static bool stand_for(const struct rn_bal_worker *const *some, uint32_t count,
+                      const struct rn_bal_worker *w, uint32_t enough) {
+  for (uint32_t i = 0; i < count; i++) {
+    if (some[i]->key == w->key || (are_alike(some[i], w) && --enough == 0))
+      return true;
+  }
+  return false;
+}
+
+/* NULL: the set, which may be NULL, lacks it. */
+static const struct rn_bal_worker *worker_in(const struct rn_worker_set *set, uint64_t key) {
+  const uint32_t idx = set != NULL ? rn_worker_set_find(set, key) : 0;
+  return set != NULL && idx < set->count ? &rn_worker_set_workers(set)[idx] : NULL;
+}
+
+/* Adds workers of a route, until `alike` are chosen for each set of methods. A worker that does not
+ * announce its methods stands only for itself. method_key 0: for the list. */
+static void choose(struct describe *d, uint32_t place, uint64_t method_key, uint32_t alike) {
   const struct rn_worker_set *set = rn_worker_set(rn_director_bal(d->director, place));
-  const struct rn_bal_worker *taken[ASKED_PER_ROUTE];
+  const struct rn_bal_worker *taken[ASKED_MOST];
   const uint32_t all = set != NULL ? set->count : 0;
   uint32_t count = 0;
-  for (uint32_t i = 0; i < 2 * all && count < ASKED_PER_ROUTE; i++) {
+  for (uint32_t i = 0; i < d->chosen_count; i++) {
+    if (worker_in(set, d->chosen[i]->key) != NULL)
+      taken[count++] = d->chosen[i];
+  }
+  for (uint32_t i = 0; i < all && d->chosen_count < ASKED_MOST; i++) {
     const struct rn_bal_worker *w = &rn_worker_set_workers(set)[(d->rotation % all + i) % all];
-    const bool first_round = i < all;
-    bool wanted = (!first_round || has_offer(w)) &&
-                  (method_key == 0 || !rn_offer_lacks(&w->offer, method_key));
-    for (uint32_t k = 0; k < count && wanted; k++)
-      wanted =
-          first_round ? memcmp(&taken[k]->offer, &w->offer, sizeof(w->offer)) != 0 : taken[k] != w;
-    if (!wanted)
-      continue;
-    taken[count++] = w;
-    d->chosen[d->chosen_count++] = (struct rn_fanout_worker){ id, strlen(id), w->addr };
+    if ((method_key == 0 || !rn_offer_lacks(&w->offer, method_key)) &&
+        !stand_for(taken, count, w, alike))
+      taken[count++] = d->chosen[d->chosen_count++] = w;
+  }
+}
+
+static void choose_for_list(struct describe *d, uint32_t alike) {
+  for (uint32_t place = 0; place < RN_DIRECTOR_PLACES; place++) {
+    if (rn_director_cfg(d->director, place, false) != NULL)
+      choose(d, place, 0, alike);
   }
 }
 
@@ -94,14 +120,17 @@ static uint32_t on_count(void *ctx, const struct rn_fanout_route *r) {
 
 static void on_worker(void *ctx, const struct rn_fanout_route *r, uint32_t n,
                       struct rn_fanout_worker *out) {
+  struct describe *d = ctx;
+  const int len =
+      d->is_for_list ? snprintf(d->id, sizeof(d->id), "%" PRIu64, d->chosen[n]->key) : 0;
   (void)r;
-  *out = ((const struct describe *)ctx)->chosen[n];
+  *out = (struct rn_fanout_worker){ d->id, (size_t)len, d->chosen[n]->addr };
 }
 
 /* ---- the answers of the workers ---- */
 
 struct answer {
-  struct rn_bin_str pattern; /* empty: the question was about one method */
+  uint64_t key; /* of the worker; 0: the question was about one method */
   bool good;
   const char *bytes;
   size_t len;
@@ -109,7 +138,10 @@ struct answer {
 
 /* Reads the next entry of what the fan-out has encoded. False: there is none. */
 static bool next_answer(struct rn_bin_reader *r, struct answer *out) {
-  out->pattern = rn_bin_str(r);
+  const struct rn_bin_str id = rn_bin_str(r);
+  out->key = 0;
+  for (size_t i = 0; i < id.len; i++)
+    out->key = 10 * out->key + (uint64_t)(id.p[i] - '0');
   out->good = rn_bin_u32(r) == 0;
   out->len = (size_t)rn_bin_u64(r);
   out->bytes = (const char *)rn_bin_take(r, out->len);
@@ -122,9 +154,10 @@ static struct rn_bin_reader answers(const uint8_t *all, size_t len) {
   return r;
 }
 
-static bool is_pattern(const char *pattern, struct rn_bin_str other) {
-  return pattern != NULL && strlen(pattern) == other.len &&
-         memcmp(pattern, other.p, other.len) == 0;
+/* Whether the error says nothing about the worker's methods. */
+static bool is_silence(const struct answer *a) {
+  const enum rpcnet_code code = a->good ? RPCNET_CODE_OK : rn_code_of_text(a->bytes, a->len);
+  return code == RPCNET_CODE_DEADLINE_EXCEEDED || code == RPCNET_CODE_UNAVAILABLE;
 }
 
 /* ---- the list ---- */
@@ -153,24 +186,47 @@ static void add_own(void *ctx, const struct rn_listed *m) {
     add(ctx, m);
 }
 
-/* Adds the methods of one route. If no worker has sent a list, adds the route's pattern. */
-static void add_route(struct describe *d, const char *pattern, const uint8_t *all, size_t len) {
-  struct rn_bin_reader r = answers(all, len);
+static void add_list(struct describe *d, const char *pattern, const struct answer *a) {
   struct rn_listed m;
-  bool is_listed = false;
+  size_t pos = 0;
+  for (uint32_t n = 0; n < RN_DESCRIBE_LINES_MAX && rn_listed_next(a->bytes, a->len, &pos, &m); n++)
+    if (pattern_for(d, m.name, m.name_bytes) == pattern &&
+        rn_rpc_describe_may(d->asker, m.name, m.name_bytes))
+      add(d, &m);
+}
+
+static void add_note(struct describe *d, const char *pattern, enum rn_listed_kind kind,
+                     bool absent) {
+  if (rn_rpc_describe_may(d->asker, pattern, strlen(pattern)))
+    add(d, &(struct rn_listed){ kind, false, pattern, strlen(pattern), absent });
+}
+
+/* Adds the methods of one route, and the lines that say what may be missing. */
+static void add_route(struct describe *d, uint32_t place, const char *pattern,
+                      struct rn_bin_reader r) {
+  const struct rn_worker_set *set = rn_worker_set(rn_director_bal(d->director, place));
+  const struct rn_bal_worker *heard[ASKED_MOST];
+  uint32_t count = 0, lists = 0;
   for (struct answer a; next_answer(&r, &a);) {
-    if (!a.good || !is_pattern(pattern, a.pattern) || a.len > RN_DESCRIBE_BYTES_MAX)
+    const struct rn_bal_worker *w = worker_in(set, a.key);
+    if (w == NULL || is_silence(&a))
       continue;
-    is_listed = true;
-    size_t pos = 0;
-    for (uint32_t n = 0; n < RN_DESCRIBE_LINES_MAX && rn_listed_next(a.bytes, a.len, &pos, &m); n++)
-      if (pattern_for(d, m.name, m.name_bytes) == pattern &&
-          rn_rpc_describe_may(d->asker, m.name, m.name_bytes))
-        add(d, &m);
+    heard[count++] = w;
+    if (a.good && a.len <= RN_DESCRIBE_BYTES_MAX) {
+      lists++;
+      add_list(d, pattern, &a);
+    }
   }
-  m = (struct rn_listed){ RN_LISTED_ROUTE, false, pattern, strlen(pattern), false };
-  if (!is_listed && rn_rpc_describe_may(d->asker, m.name, m.name_bytes))
-    add(d, &m);
+  if (lists == 0 || lists < count)
+    add_note(d, pattern, lists == 0 ? RN_LISTED_ROUTE : RN_LISTED_PARTIAL, false);
+  if (count == 0)
+    add_note(d, pattern, RN_LISTED_ROUTE, true);
+  for (uint32_t i = 0; set != NULL && i < set->count; i++) {
+    if (!stand_for(heard, count, &rn_worker_set_workers(set)[i], 1)) {
+      add_note(d, pattern, RN_LISTED_PARTIAL, true);
+      return;
+    }
+  }
 }
 
 static void reply_list(struct describe *d, struct rn_call *c, const uint8_t *all, size_t len) {
@@ -183,7 +239,7 @@ static void reply_list(struct describe *d, struct rn_call *c, const uint8_t *all
   for (uint32_t place = 0; place < RN_DIRECTOR_PLACES; place++) {
     const struct rn_config_route *route = rn_director_cfg(d->director, place, false);
     if (route != NULL)
-      add_route(d, route->method, all, len);
+      add_route(d, place, route->method, answers(all, len));
   }
   d->too_long += d->is_full;
   if (d->is_full)
@@ -194,36 +250,57 @@ static void reply_list(struct describe *d, struct rn_call *c, const uint8_t *all
 
 /* ---- calls ---- */
 
-static void on_answers(void *ctx, struct rn_call *c, const uint8_t *all, size_t len) {
-  static const char none[] =
-      "No description: the workers of the method's route have none. They may "
-      "lack the method, serve it as plain bytes, or use the Rust crate";
-  struct rn_bin_reader r = answers(all, len);
-  bool has_denial = false;
+/* No worker has sent a description. A silent worker may have one. */
+static void reply_none(struct rn_call *c, struct rn_bin_reader r) {
+  bool has_silent = false, has_plain = false, has_unlisted = false;
   for (struct answer a; next_answer(&r, &a);) {
-    if (a.pattern.len > 0) {
+    const enum rpcnet_code code = rn_code_of_text(a.bytes, a.len);
+    if (is_silence(&a))
+      has_silent = true;
+    else if (code == RPCNET_CODE_UNIMPLEMENTED || code == RPCNET_CODE_PERMISSION_DENIED)
+      has_unlisted = true;
+    else if (!rn_describe_says_unknown(a.bytes, a.len))
+      has_plain = true;
+  }
+  if (has_plain)
+    rn_rpc_describe_none(c, "No description: the workers of the method's route have none");
+  else if (has_unlisted)
+    rn_rpc_describe_none(c, RN_DESCRIBE_UNKNOWN
+                         ", or its workers use the Rust crate or deny " RN_DESCRIBE_METHOD);
+  else if (has_silent)
+    rn_call_refuse(c, "Connection error: a worker of the method's route has not answered");
+  else
+    rn_rpc_describe_unknown(c);
+}
+
+static void on_answers(void *ctx, struct rn_call *c, const uint8_t *all, size_t len) {
+  const uint64_t wanted = rn_rpc_schema(c);
+  struct rn_bin_reader r = answers(all, len);
+  struct answer best = { 0 };
+  uint64_t best_schema = 0;
+  for (struct answer a; next_answer(&r, &a);) {
+    if (a.key != 0) {
       reply_list(ctx, c, all, len);
       return;
     }
-    if (a.good) {
-      rn_call_reply(c, a.bytes, a.len);
-      return;
+    if (!a.good || (best.good && a.len == best.len && memcmp(a.bytes, best.bytes, a.len) == 0))
+      continue;
+    const uint64_t schema = rn_schema_hash(a.bytes, a.len);
+    if (!best.good || rn_schema_is_nearer(wanted, schema, best_schema)) {
+      best = a;
+      best_schema = schema;
     }
-    const enum rpcnet_code code = rn_code_of_text(a.bytes, a.len);
-    has_denial |= code != RPCNET_CODE_DEADLINE_EXCEEDED && code != RPCNET_CODE_UNAVAILABLE;
   }
-  if (has_denial)
-    rn_rpc_describe_none(c, none);
+  if (best.good)
+    rn_call_reply(c, best.bytes, best.len);
   else
-    rn_call_refuse(c, "Connection error: no worker of the method's route has answered");
+    reply_none(c, answers(all, len));
 }
 
+/* One worker for each set of methods comes first. It may be down, so a few more follow. */
 static void ask_for_lists(struct describe *d, struct rn_call *c) {
-  for (uint32_t place = 0; place < RN_DIRECTOR_PLACES; place++) {
-    const struct rn_config_route *route = rn_director_cfg(d->director, place, false);
-    if (route != NULL)
-      choose(d, place, route->method, 0);
-  }
+  choose_for_list(d, 1);
+  choose_for_list(d, ASKED_ALIKE);
   if (d->chosen_count > 0)
     rn_rpc_describe_pass(c, &d->route.handler);
   else
@@ -233,8 +310,9 @@ static void ask_for_lists(struct describe *d, struct rn_call *c) {
 static void on_request(struct rn_call *c, const uint8_t *params, size_t len) {
   struct describe *d = RN_LIST_ENTRY(rn_call_handler(c), struct describe, handler);
   const char *method = (const char *)params;
+  d->rotation += d->chosen_count;
   d->chosen_count = 0;
-  d->rotation += ASKED_PER_ROUTE;
+  d->is_for_list = len == 0;
   if (len == 0) {
     ask_for_lists(d, c);
   } else if (len > RN_WIRE_NAME_BYTES_MAX || pattern_for(d, method, len) == NULL) {
@@ -242,7 +320,9 @@ static void on_request(struct rn_call *c, const uint8_t *params, size_t len) {
   } else if (!rn_rpc_describe_may(c, method, len)) {
     rn_rpc_describe_unknown(c);
   } else {
-    choose(d, rn_director_route(d->director, method, len), "", rn_bal_key(method, len));
+    /* Workers do not announce their versions, so the search for one asks all. */
+    choose(d, rn_director_route(d->director, method, len), rn_bal_key(method, len),
+           rn_rpc_schema(c) != 0 ? ASKED_MOST : ASKED_ALIKE);
     if (d->chosen_count > 0)
       rn_rpc_describe_pass(c, &d->route.handler);
     else if (rn_director_gone_ns(d->director, rn_director_route(d->director, method, len), method,

@@ -6,6 +6,7 @@
 
 #include "attach/calls.h"
 #include "dataplane/serve/plugins_priv.h"
+#include "rpc/describe.h"
 #include "sys/clock.h"
 #include "sys/cpu.h"
 #include "util/err.h"
@@ -206,13 +207,53 @@ void plugins_deliver(struct rn_timer *t) {
     rn_wheel_set(p->wheel, t, rn_wheel_now(p->wheel));
 }
 
+/* ---- the schema check ---- */
+
+/* Asks the describer of rpc's method, with a call that has no client. finish_reply takes the
+ * description. False: rpc has got an error. */
+static bool learn_schema(struct rn_call *rpc) {
+  struct plugin_method *m = method_of(rpc);
+  const char *name = m->decl->name;
+  const struct rn_handler *h = rn_rpc_describer(rpc, name);
+  if (h == NULL || h->request != plugins_unary.request) {
+    m->schema = RN_SCHEMA_PLAIN;
+    return true;
+  }
+  struct plugin_call *c = plugin_call_new(rpc);
+  if (c == NULL)
+    return false;
+  c->rpc = NULL;
+  c->method = RN_LIST_ENTRY(h, struct plugin_method, handler);
+  m->schema = RN_SCHEMA_UNDESCRIBED;
+  m->plugins->described = m;
+  const uint64_t start = run_enter(c);
+  c->method->decl->unary(handle_of(c), name, strlen(name));
+  run_leave(c, start);
+  m->plugins->described = NULL;
+  return true;
+}
+
+/* False: rpc has got an error. */
+static bool schema_fits(struct rn_call *rpc) {
+  const struct plugin_method *m = method_of(rpc);
+  const uint64_t wanted = rn_rpc_schema(rpc);
+  if (wanted == 0 || rn_is_describer(m->decl->name, strlen(m->decl->name)))
+    return true;
+  if (m->schema == 0 && !learn_schema(rpc))
+    return false;
+  if (rn_schema_fits(wanted, m->schema))
+    return true;
+  rn_rpc_refuse_schema(rpc, m->schema);
+  return false;
+}
+
 /* ---- events of the RPC server ---- */
 
 /* A client can start and cancel calls faster than the timer delivers, and so fill all slots. That
  * is why each new call delivers one cancellation, after its own handler. */
 static void on_request(struct rn_call *rpc, const uint8_t *params, size_t len) {
   struct plugins *p = method_of(rpc)->plugins;
-  struct plugin_call *c = plugin_call_new(rpc);
+  struct plugin_call *c = schema_fits(rpc) ? plugin_call_new(rpc) : NULL;
   if (c != NULL) {
     const uint64_t start = run_enter(c);
     c->method->decl->unary(handle_of(c), params, len);
@@ -223,7 +264,7 @@ static void on_request(struct rn_call *rpc, const uint8_t *params, size_t len) {
 
 static void on_open(struct rn_call *rpc) {
   struct plugins *p = method_of(rpc)->plugins;
-  struct plugin_call *c = plugin_call_new(rpc);
+  struct plugin_call *c = schema_fits(rpc) ? plugin_call_new(rpc) : NULL;
   if (c != NULL)
     run_event(c, c->method->decl->events.open);
   deliver_cancel(p);
@@ -316,6 +357,8 @@ static void finish_reply(struct plugin_call *c, const void *data, size_t len) {
   struct rn_call *rpc = finish(c);
   if (rpc != NULL)
     rn_call_reply(rpc, data, len);
+  else if (here->described != NULL && here->running == c && len > 0)
+    here->described->schema = rn_schema_hash(data, len);
   release(c);
 }
 

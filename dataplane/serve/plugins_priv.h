@@ -47,6 +47,7 @@ struct plugin_method {
   uint64_t budget_ticks;
   uint64_t quiet_until_ns; /* no report of a slow run before this time */
   uint64_t unreported;     /* slow runs since the last report */
+  uint64_t schema;         /* wire/schema.h; 0: no call has needed it yet */
 };
 
 struct plugin_call {
@@ -77,11 +78,12 @@ struct plugins {
   struct rn_wheel *wheel;
   struct rn_slab *calls;
   struct rn_heap *heap;
-  struct rn_share *memory;     /* bytes of heap, by connection */
-  struct plugin_call *running; /* the call whose handler runs; NULL: none */
-  struct rn_list cancelled;    /* calls whose plugin does not know that yet */
-  struct rn_list resumed;      /* calls whose refused item is to come again */
-  struct rn_timer deliver;     /* set while one of these lists has calls */
+  struct rn_share *memory;         /* bytes of heap, by connection */
+  struct plugin_call *running;     /* the call whose handler runs; NULL: none */
+  struct rn_list cancelled;        /* calls whose plugin does not know that yet */
+  struct rn_list resumed;          /* calls whose refused item is to come again */
+  struct rn_timer deliver;         /* set while one of these lists has calls */
+  struct plugin_method *described; /* the method about which `running` asks a describer */
   struct rn_stats_plugins stats;
   struct plugin_method methods[PLUGINS_METHODS_MAX];
 };

@@ -367,6 +367,10 @@ struct rpcnet_call_options {
    * connection take turns, and divide its share. That needs no trust. Only the low 32 bits are
    * sent. Default: none */
   uint64_t caller_key;
+
+  /* For a program that converts messages by a description: the hash of that description. A worker
+   * whose method has other types refuses the call. See docs/reference/describe.md. Default: none */
+  uint64_t schema;
 };
 
 /* rpcnet_client_call with options, which may be NULL. */

@@ -9,6 +9,7 @@
 /* The same description twice. A value is read with the types of one, and written with the other. */
 struct rn_typed {
   struct rn_description *wire, *people;
+  uint64_t schema; /* for the owner: the hash of the description, as in wire/schema.h */
 };
 
 struct rn_message {

@@ -22,8 +22,11 @@ void rn_rpc_describe_none(struct rn_call *c, const char *text) {
 }
 
 void rn_rpc_describe_unknown(struct rn_call *c) {
-  rn_rpc_describe_none(c,
-                       "No description: there is no such method, or this client may not call it");
+  rn_rpc_describe_none(c, RN_DESCRIBE_UNKNOWN ", or this client may not call it");
+}
+
+void rn_rpc_describe_plain(struct rn_call *c) {
+  rn_rpc_describe_none(c, "No description: the method takes and gives plain bytes");
 }
 
 /* The describer of the method's service, which is what precedes the last dot. NULL: none. */
@@ -37,6 +40,20 @@ static const struct rn_handler *describer_of(const struct rn_call *c, const char
   memcpy(name, method, len);
   memcpy(name + len, RN_DESCRIBER_SUFFIX, sizeof(RN_DESCRIBER_SUFFIX));
   return rn_rpc_methods_describer(c->v->methods, name);
+}
+
+const struct rn_handler *rn_rpc_describer(const struct rn_call *c, const char *method) {
+  return describer_of(c, method, strlen(method));
+}
+
+uint64_t rn_rpc_schema(const struct rn_call *c) {
+  return call_has_context(c) ? rn_schema_of_call(&c->context) : 0;
+}
+
+void rn_rpc_refuse_schema(struct rn_call *c, uint64_t own) {
+  uint8_t details[RN_SCHEMA_DETAILS_BYTES];
+  const struct rn_status st = rn_schema_refusal(own, details);
+  rn_call_reject(c, &st);
 }
 
 /* ---- the list ---- */
@@ -106,5 +123,5 @@ void rn_rpc_describe(struct rn_call *c, const uint8_t *params, size_t len) {
   if (describer != NULL)
     rn_rpc_describe_pass(c, describer);
   else
-    rn_rpc_describe_none(c, "No description: the method takes and gives plain bytes");
+    rn_rpc_describe_plain(c);
 }

@@ -6,10 +6,20 @@
 #pragma once
 #include "rpc/handler.h"
 #include "wire/describe.h"
+#include "wire/schema.h"
 
 /* The function `request` of the method. Without params it answers with the list. Else the params
  * are the name of a method. */
 void rn_rpc_describe(struct rn_call *c, const uint8_t *params, size_t len);
+
+/* For the schema check: */
+
+/* The describer of a method of c's server; NULL: its service has none. */
+const struct rn_handler *rn_rpc_describer(const struct rn_call *c, const char *method);
+/* The schema that c names; 0: none. */
+uint64_t rn_rpc_schema(const struct rn_call *c);
+/* Ends c as not run, because its method has the schema `own`. */
+void rn_rpc_refuse_schema(struct rn_call *c, uint64_t own);
 
 /* For a handler that describes more than the server's own methods: */
 
@@ -23,5 +33,7 @@ void rn_rpc_describe_none(struct rn_call *c, const char *text);
 /* Answers that there is no such method. It says the same of a method that the client may not call,
  * so that the client cannot tell whether that exists. */
 void rn_rpc_describe_unknown(struct rn_call *c);
+/* Answers that the method has no types. */
+void rn_rpc_describe_plain(struct rn_call *c);
 /* Within `request`: gives the call and its params to another unary handler. */
 void rn_rpc_describe_pass(struct rn_call *c, const struct rn_handler *h);

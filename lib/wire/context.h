@@ -62,6 +62,7 @@ enum rn_field {
   /* The caller has another server to try. It would rather have the call back than have it wait
    * while nobody serves the method. */
   RN_FIELD_STANDBY = 28,
+  RN_FIELD_SCHEMA = 19, /* wire/schema.h; it stays in `fields`, and its bit is RN_HAS_OTHERS */
   /* of a status */
   RN_FIELD_CODE = 9,
   RN_FIELD_OPEN_CALLS = 10,

@@ -11,6 +11,7 @@ const char *rn_listed_head(const struct rn_listed *m) {
     [RN_LISTED_UNARY] = { ABSENT "unary bytes ", ABSENT "unary typed " },
     [RN_LISTED_STREAM] = { ABSENT "stream bytes ", ABSENT "stream typed " },
     [RN_LISTED_ROUTE] = { ABSENT "route bytes ", ABSENT "route bytes " },
+    [RN_LISTED_PARTIAL] = { ABSENT "partial bytes ", ABSENT "partial bytes " },
   };
   return heads[m->kind][m->typed] + (m->absent ? 0 : strlen(ABSENT));
 }

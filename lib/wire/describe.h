@@ -6,7 +6,10 @@
  *   unary typed Kv.get
  *   stream bytes echo_stream
  *   absent stream bytes render    its service has gone, and may come back
- *   route bytes Legacy.*          a route whose workers did not say what they have */
+ *   route bytes Legacy.*          a route whose workers did not say what they have
+ *   absent route bytes Legacy.*   follows that line if none of them has responded at all
+ *   partial bytes *               some workers of the route list nothing
+ *   absent partial bytes *        some have not responded, so methods may be missing */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -16,10 +19,19 @@
 /* A describer is a hidden method with this end: Kv.rpcnet.describe describes Kv.get. */
 #define RN_DESCRIBER_SUFFIX "." RN_DESCRIBE_METHOD
 
+/* How the error begins if no list would have the method. */
+#define RN_DESCRIBE_UNKNOWN "No description: there is no such method"
+
 #define RN_DESCRIBE_LINES_MAX 4096u
 #define RN_DESCRIBE_BYTES_MAX (1u << 20) /* of the list */
 
-enum rn_listed_kind { RN_LISTED_UNARY, RN_LISTED_STREAM, RN_LISTED_ROUTE, RN_LISTED_KIND_COUNT };
+enum rn_listed_kind {
+  RN_LISTED_UNARY,
+  RN_LISTED_STREAM,
+  RN_LISTED_ROUTE,
+  RN_LISTED_PARTIAL,
+  RN_LISTED_KIND_COUNT
+};
 
 struct rn_listed {
   enum rn_listed_kind kind;
@@ -32,6 +44,11 @@ struct rn_listed {
 static inline bool rn_is_describer(const char *name, size_t len) {
   const size_t suffix = sizeof(RN_DESCRIBER_SUFFIX) - 1;
   return len > suffix && memcmp(name + len - suffix, RN_DESCRIBER_SUFFIX, suffix) == 0;
+}
+
+static inline bool rn_describe_says_unknown(const void *text, size_t len) {
+  const size_t bytes = sizeof(RN_DESCRIBE_UNKNOWN) - 1;
+  return len >= bytes && memcmp(text, RN_DESCRIBE_UNKNOWN, bytes) == 0;
 }
 
 /* The start of the line, up to the name. */

@@ -9,6 +9,7 @@
 #include "sys/clock.h"
 #include "util/err.h"
 #include "util/identity.h"
+#include "wire/schema.h"
 #include "wire/trace_state.h"
 
 #define NAMES_MOST   (RN_IDENTITY_SHA256_BYTES + RN_IDENTITY_NAMES_BYTES)
@@ -92,6 +93,13 @@ static void put_metadata(struct rn_terms *t, const struct rpcnet_call_options *o
   }
   t->context.fields = (struct rn_fields){ t->bytes, len };
   t->context.has |= len > 0 ? RN_HAS(METADATA) : 0;
+}
+
+/* Appends to the metadata. */
+static void put_schema(struct rn_terms *t, uint64_t schema) {
+  rn_schema_put(schema, t->bytes + t->context.fields.len);
+  t->context.fields.len += RN_SCHEMA_FIELD_BYTES;
+  t->context.has |= RN_HAS_OTHERS;
 }
 
 static void put_hash_key(struct rn_terms *t, const struct rpcnet_call_options *o, uint8_t *at) {
@@ -186,10 +194,11 @@ bool rn_terms_new(const struct rn_options *options, struct rn_terms **out, uint6
   if (o->parent != NULL && o->parent->size < sizeof(*o->parent))
     return terms_wrong("the option parent has to come from rpcnet_call_parent", out);
   if (o->metadata_count == 0 && o->hash_key_len == 0 && o->trace == NULL && o->parent == NULL &&
-      o->origin == NULL && o->caller_key == 0)
+      o->origin == NULL && o->caller_key == 0 && o->schema == 0)
     return true;
   const char *state = trace_state_of(o);
-  const size_t room = metadata_room(o), state_room = strnlen(state, RPCNET_TRACE_STATE_BYTES);
+  const size_t room = metadata_room(o) + RN_SCHEMA_FIELD_BYTES;
+  const size_t state_room = strnlen(state, RPCNET_TRACE_STATE_BYTES);
   const size_t key_bytes = o->hash_key_len <= RN_HASH_KEY_MAX ? o->hash_key_len : 0;
   struct rn_terms *t =
       terms_alloc(room + key_bytes + state_room + (o->origin != NULL ? NAMES_MOST : 0));
@@ -197,7 +206,9 @@ bool rn_terms_new(const struct rn_options *options, struct rn_terms **out, uint6
     return false;
   t->context.caller_key = (uint32_t)o->caller_key;
   t->context.has = t->context.caller_key != 0 ? RN_HAS(CALLER_KEY) : 0;
-  put_metadata(t, o, room);
+  put_metadata(t, o, room - RN_SCHEMA_FIELD_BYTES);
+  if (o->schema != 0)
+    put_schema(t, o->schema);
   put_hash_key(t, o, t->bytes + room);
   put_trace(t, o, state, (char *)t->bytes + room + key_bytes, state_room);
   if (o->origin != NULL)

@@ -7,6 +7,7 @@
 #include "tools/call/show.h"
 #include "tools/call/terminal.h"
 #include "wire/describe.h"
+#include "wire/schema.h"
 
 #define ASKED_AT_A_TIME 8u
 #define HEAD_BYTES      1024u /* more than an answer has beside its result */
@@ -31,6 +32,7 @@ static bool take(const char *method, const void *text, size_t len, enum form for
     complain(method, "the description is refused: ", why.text, strlen(why.text), "");
     return false;
   }
+  out->schema = rn_schema_hash(text, len);
   if (form == FORM_SIGNATURE)
     rn_show_signature(to, out->wire);
   else if (form == FORM_WHOLE)
@@ -231,7 +233,10 @@ static void read_list(struct listing *l, const struct rpcnet_answer *a) {
   static const char too_long[] = "it has more than 4,096 methods";
   size_t pos = 0;
   for (struct rn_listed m; !l->failed && rn_listed_next(a->data, a->len, &pos, &m);) {
-    if (m.absent)
+    if (m.kind == RN_LISTED_PARTIAL)
+      complain("--list", "methods may be missing: some workers have sent no list for the route ",
+               m.name, m.name_bytes, "");
+    if (m.absent || m.kind == RN_LISTED_PARTIAL)
       continue;
     if (l->count == RN_DESCRIBE_LINES_MAX) {
       complain("--list", "the list is refused: ", too_long, strlen(too_long), "");

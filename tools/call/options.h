@@ -8,6 +8,7 @@
 
 #include "tools/call/feeder.h"
 #include "codec/typed.h"
+#include "wire/schema.h"
 
 #define ITEM_MAX ((size_t)1 << 20)
 
@@ -29,8 +30,11 @@ struct call {
   uint32_t timeout_ms;   /* 0: not given */
   uint32_t still_ms;     /* time of waiting since an item came or went */
   int bell;              /* eventfd: the stream has news */
-  char input[ITEM_MAX];  /* bytes of stdin that have not been sent yet */
-  size_t input_bytes;
+  char input[ITEM_MAX];  /* bytes of stdin; those from input_at on have not been sent yet */
+  size_t input_at, input_bytes;
+  struct rn_schema_retry retry;
+  bool cannot_retry; /* an item has come, or the start of stdin is gone */
+  bool retries;      /* a worker has refused the schema, so the call begins again */
   bool input_over;
   bool blocked;      /* flow control allows no more items yet */
   bool needs_advice; /* an answer suggests that --json or --stream is wrong */

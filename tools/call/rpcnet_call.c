@@ -15,6 +15,7 @@
 
 #include <rpcnet/client.h>
 
+#include "sys/clock.h"
 #include "sys/dev.h"
 #include "tools/call/catalog.h"
 #include "tools/call/definition.h"
@@ -25,6 +26,7 @@
 #include "wire/rpc.h"
 
 #define ITEMS_IN_TURN 64u
+#define VERSIONS_MOST 8u /* of a method, that are tried for one request */
 #define EXIT_USAGE    2
 #define SLICE_MS      100u   /* of waiting for an answer, between two looks for a signal */
 #define DEFAULT_MS    30000u /* for a unary call, and for the connection of a stream */
@@ -174,7 +176,18 @@ static void read_files(struct call *c) {
   }
 }
 
+/* Whether this answer makes the call begin again, with other types. */
+static bool retries(struct call *c, const struct rpcnet_answer *a) {
+  const uint64_t own = rn_schema_of_refusal(a->code, a->details, a->details_len);
+  c->retries = c->is_json && own != 0 && !c->cannot_retry &&
+               rn_schema_retries(&c->retry, c->typed.schema, own, rn_sys_now_ns());
+  c->cannot_retry = !c->retries;
+  return c->retries;
+}
+
 static void on_answer(void *user, const struct rpcnet_answer *a) {
+  if (retries(user, a))
+    return;
   print_answer(user, a);
   print_status(user, a);
 }
@@ -206,9 +219,9 @@ static void print_items(struct call *c, struct rpcnet_stream *s) {
     if (a == NULL)
       return;
     c->done = a->status != RPCNET_ANSWER_OK || (c->is_raw && a->failed_item != 0);
-    if (a->status != RPCNET_ANSWER_END)
+    if (!retries(c, a) && a->status != RPCNET_ANSWER_END)
       print_answer(c, a);
-    if (a->status != RPCNET_ANSWER_OK)
+    if (!c->retries && a->status != RPCNET_ANSWER_OK)
       print_status(c, a);
     rpcnet_answer_free(a);
     c->still_ms = 0;
@@ -216,20 +229,26 @@ static void print_items(struct call *c, struct rpcnet_stream *s) {
   on_ready(c, s);
 }
 
-/* The length of the next line of standard input, without its end. The caller then removes *used
- * bytes from c->input. False: there is no whole line yet. */
+/* The length of the next line of standard input, without its end. The caller then adds *used
+ * to c->input_at. False: there is no whole line yet. */
 static bool next_line(struct call *c, size_t *len, size_t *used) {
   struct pollfd p = { .fd = STDIN_FILENO, .events = POLLIN };
-  const char *end = memchr(c->input, '\n', c->input_bytes);
+  const char *end = memchr(c->input + c->input_at, '\n', c->input_bytes - c->input_at);
+  if (end == NULL && c->input_bytes == ITEM_MAX) {
+    c->input_bytes -= c->input_at;
+    memmove(c->input, c->input + c->input_at, c->input_bytes);
+    c->input_at = 0;
+    c->cannot_retry = true;
+  }
   if (end == NULL && !c->input_over && c->input_bytes < ITEM_MAX && poll(&p, 1, 0) > 0) {
     const ssize_t n = read(STDIN_FILENO, c->input + c->input_bytes, ITEM_MAX - c->input_bytes);
     if (n < 0 && errno != EAGAIN && errno != EINTR)
       fail(c, "standard input", strerror(errno));
     c->input_over = n == 0;
     c->input_bytes += n > 0 ? (size_t)n : 0;
-    end = memchr(c->input, '\n', c->input_bytes);
+    end = memchr(c->input + c->input_at, '\n', c->input_bytes - c->input_at);
   }
-  *len = end != NULL ? (size_t)(end - c->input) : c->input_bytes;
+  *len = (end != NULL ? (size_t)(end - c->input) : c->input_bytes) - c->input_at;
   *used = *len + (end != NULL);
   return end != NULL || (c->input_over && *len > 0) || *len == ITEM_MAX;
 }
@@ -250,9 +269,10 @@ static bool send_item(struct call *c, struct rpcnet_stream *s, const char *data,
   return !c->blocked;
 }
 
-/* Sends the first len bytes of c->input. A line that is wrong ends the call without its end marker,
+/* Sends the next len bytes of c->input. A line that is wrong ends the call without its end marker,
  * so that the server does not take the stream for complete. */
 static bool send_line(struct call *c, struct rpcnet_stream *s, size_t len) {
+  const char *line = c->input + c->input_at;
   struct rn_message item = { 0 };
   struct rpcnet_why why = { "it is longer than 1 MiB" };
   if (!c->is_json && len == ITEM_MAX) {
@@ -260,9 +280,9 @@ static bool send_line(struct call *c, struct rpcnet_stream *s, size_t len) {
     return false;
   }
   if (!c->is_json)
-    return send_item(c, s, c->input, len);
-  const bool is_blank = len == 0 || (len == 1 && c->input[0] == '\r');
-  if (!is_blank && (len == ITEM_MAX || !rn_typed_request(&c->typed, c->input, len, &item, &why))) {
+    return send_item(c, s, line, len);
+  const bool is_blank = len == 0 || (len == 1 && line[0] == '\r');
+  if (!is_blank && (len == ITEM_MAX || !rn_typed_request(&c->typed, line, len, &item, &why))) {
     char what[32];
     snprintf(what, sizeof(what), "line %" PRIu64, c->line_count + 1);
     fail_typed(c, what, &why, EXIT_USAGE);
@@ -287,8 +307,7 @@ static void send_items(struct call *c, struct rpcnet_stream *s) {
   while (!rn_is_interrupted() && next_line(c, &len, &used)) {
     if (!send_line(c, s, len))
       return;
-    c->input_bytes -= used;
-    memmove(c->input, c->input + used, c->input_bytes);
+    c->input_at += used;
   }
   if (c->input_over && !rn_is_interrupted()) /* Ctrl-C also ends the writer of a pipe */
     (void)rpcnet_stream_end(s);
@@ -354,8 +373,8 @@ static void talk(struct call *c, struct rpcnet_client *cl) {
 
 /* ---- typed methods ---- */
 
-/* Converts each TEXT before anything is sent. */
-static void convert_texts(struct call *c) {
+/* Decides by the method's kind what the TEXTs stand for. */
+static void take_texts(struct call *c) {
   const struct rn_description *d = c->typed.wire;
   const bool from_input =
       c->text_count == 1 && c->texts[0].path == NULL && rpcnet_str_is(c->texts[0].bytes, "-");
@@ -367,16 +386,71 @@ static void convert_texts(struct call *c) {
   else if (!d->takes_stream && from_input && !rn_read_all(STDIN_FILENO, &input))
     fail(c, "standard input", strerror(errno));
   c->text_count = !d->takes_stream ? 1 : from_input ? 0 : c->text_count;
-  for (uint32_t i = 0; i < c->text_count && !c->done; i++) {
-    const struct rpcnet_str json =
-        from_input ? (struct rpcnet_str){ input.data, input.len } : c->texts[i].bytes;
-    char what[32] = "request";
-    if (d->takes_stream)
-      snprintf(what, sizeof(what), "item %u", i + 1);
-    if (!rn_typed_request(&c->typed, json.data, json.len, &c->messages[i], &why))
-      fail_typed(c, what, &why, EXIT_USAGE);
+  if (from_input)
+    c->texts[0] = (struct rn_source){ .bytes = { input.data, input.len }, .memory = input.data };
+}
+
+/* Takes the server's version of the method that has this schema, or else its next one. */
+static void fetch_version(struct call *c, uint64_t schema) {
+  struct rn_catalog catalog = { NULL, c->server, c->options, with_timeout(c) };
+  catalog.context.schema = schema;
+  rn_typed_fini(&c->typed);
+  c->definition = NULL;
+  c->done = !rn_catalog_find(&catalog, c->method, &c->typed);
+  c->status = c->done ? EXIT_FAILURE : EXIT_SUCCESS;
+}
+
+/* Returns how many TEXTs fit the types, up to the first that does not. */
+static uint32_t convert_each(struct call *c, struct rpcnet_why *why) {
+  for (uint32_t i = 0; i < c->text_count; i++) {
+    const struct rpcnet_str json = c->texts[i].bytes;
+    free(c->messages[i].data);
+    c->messages[i].data = NULL;
+    if (!rn_typed_request(&c->typed, json.data, json.len, &c->messages[i], why))
+      return i;
   }
-  free(input.data);
+  return c->text_count;
+}
+
+/* Converts each TEXT before anything is sent, for a version of the method that they fit. */
+static void convert_texts(struct call *c) {
+  const uint64_t first = c->typed.schema;
+  struct rpcnet_why why;
+  uint32_t good;
+  for (uint32_t n = 0; !c->done && (good = convert_each(c, &why)) < c->text_count; n++) {
+    if (c->definition == NULL && n < VERSIONS_MOST && (n == 0 || c->typed.schema != first)) {
+      fetch_version(c, c->typed.schema + 1);
+      continue;
+    }
+    char what[32] = "request";
+    if (c->typed.wire->takes_stream)
+      snprintf(what, sizeof(what), "item %u", good + 1);
+    fail_typed(c, what, &why, EXIT_USAGE);
+  }
+  c->context.schema = c->typed.schema | (c->definition != NULL ? RN_SCHEMA_UNDESCRIBED : 0);
+}
+
+/* After a worker has refused the schema. */
+static void begin_again(struct call *c) {
+  c->done = c->retries = c->blocked = false;
+  c->line_count = c->input_at = c->next_text = 0;
+  if (c->context.hash_key_len == 0 && c->retry.hash_key != 0) {
+    c->context.hash_key = &c->retry.hash_key;
+    c->context.hash_key_len = sizeof(c->retry.hash_key);
+  }
+  (void)poll(NULL, 0, (int)c->retry.pause_ms);
+  if (c->retry.wanted != c->typed.schema)
+    fetch_version(c, c->retry.wanted);
+  convert_texts(c);
+}
+
+static void make_call(struct call *c, struct rpcnet_client *cl) {
+  while (!c->done) {
+    (c->is_stream ? talk : call_once)(c, cl);
+    if (!c->retries || rn_is_interrupted())
+      return;
+    begin_again(c);
+  }
 }
 
 /* Answers --list and --describe, or prepares the call for --json. */
@@ -394,7 +468,8 @@ static void look_up(struct call *c) {
   c->status = good ? EXIT_SUCCESS : EXIT_FAILURE;
   c->done = !good || c->lists || c->describes;
   if (!c->done)
-    convert_texts(c);
+    take_texts(c);
+  convert_texts(c);
 }
 
 int main(int argc, char **argv) {
@@ -431,8 +506,7 @@ int main(int argc, char **argv) {
   c.options.connect_ms = c.is_stream && c.timeout_ms == 0 ? DEFAULT_MS : 0;
   struct rpcnet_client *cl = !c.done ? rpcnet_client_open(c.server, &c.options) : NULL;
   rn_interrupt_watch();
-  if (!c.done)
-    (c.is_stream ? talk : call_once)(&c, cl);
+  make_call(&c, cl);
   rpcnet_client_close(cl);
   rn_interrupt_finish();
   if (c.needs_advice && !c.is_json)

@@ -24,8 +24,10 @@ static void tell_result(const struct fwd_try *t) {
 static bool tell_error(const struct fwd_try *t) {
   struct fwd_call *k = t->call;
   struct fwd_reading *r = &k->reading;
+  /* A worker that refuses a call for its schema is healthy, and must not be ejected. */
+  const bool is_unable = r->refused && r->code != RPCNET_CODE_FAILED_PRECONDITION;
   const bool is_answer =
-      r->code != RPCNET_CODE_OK && !r->refused && !rn_code_counts_as_failure(r->code);
+      r->code != RPCNET_CODE_OK && !is_unable && !rn_code_counts_as_failure(r->code);
   const bool expired =
       r->code == RPCNET_CODE_DEADLINE_EXCEEDED && k->expires_ns <= forward_now(k->f) + EARLY_NS;
   if (r->code == RPCNET_CODE_OK)
