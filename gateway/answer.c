@@ -5,15 +5,19 @@
 #include <stdlib.h>
 
 #include "gateway/exchange.h"
+#include "wire/rpc.h"
 
-#define TEXT_BYTES 2048u
+#define TEXT_BYTES  2048u
+#define WRONG_MEDIA "Unsupported media type" /* how a service's error begins that stands for 415 */
 
 /* A request without a content type that we know is answered as a unary one of Connect. */
 static struct rn_http_answer answer_for(const struct rn_gw_exchange *x,
                                         const struct rpcnet_answer *a) {
   return (struct rn_http_answer){
     .protocol = x->form != NULL ? x->form->protocol : RN_HTTP_UNARY,
-    .type = x->form != NULL ? x->form->type : "application/json",
+    .type = x->sends_events   ? "text/event-stream"
+            : x->form != NULL ? x->form->type
+                              : "application/json",
     .origin = x->origin,
     .metadata = a != NULL ? a->metadata : NULL,
     .metadata_count = a != NULL ? a->metadata_count : 0,
@@ -28,11 +32,23 @@ static void put_envelope(struct rn_gw_exchange *x, const struct rn_http_text *t)
   rn_gw_buffer_put(x->conn, &x->out, t->data, t->len);
 }
 
+/* The JSON in t has no line break. */
+static void put_last_event(struct rn_gw_exchange *x, const struct rn_http_text *t) {
+  static const char head[] = "event: end\ndata: ";
+  rn_gw_buffer_put(x->conn, &x->out, head, sizeof(head) - 1);
+  rn_gw_buffer_put(x->conn, &x->out, t->data, t->len);
+  rn_gw_buffer_put(x->conn, &x->out, "\n\n", 2);
+}
+
 /* with_trailers: they follow in the same block. */
 static void respond(struct rn_gw_exchange *x, const struct rn_http_answer *a, bool with_trailers,
                     uint64_t *dropped) {
   struct rn_http_text t = rn_gw_scratch(x->loop);
   const uint16_t status = rn_http_headers(a, &t, dropped);
+  if (x->sends_events) {
+    rn_http_put_header(&t, "cache-control", "no-cache");
+    rn_http_put_header(&t, "x-accel-buffering", "no"); /* or else nginx holds events back */
+  }
   if (with_trailers)
     rn_http_trailers(a, &t, dropped);
   x->responded = true;
@@ -56,9 +72,9 @@ static void finish(struct rn_gw_exchange *x, const struct rn_http_answer *a) {
     rn_http_error(a, &t);
     rn_http_puts(&t, "\n");
     rn_gw_buffer_put(x->conn, &x->out, t.data, t.len);
-  } else if (a->protocol == RN_HTTP_STREAM) {
+  } else if (a->protocol == RN_HTTP_STREAM || x->sends_events) {
     rn_http_end_of_stream(a, &t, &dropped);
-    put_envelope(x, &t);
+    (x->sends_events ? put_last_event : put_envelope)(x, &t);
   }
   x->ended = true;
   if (t.full)
@@ -138,12 +154,28 @@ void rn_gw_answer_page(struct rn_gw_exchange *x, uint16_t status, struct rn_http
 /* ---- the server's answers ---- */
 
 /* False: x has failed. */
+static bool put_event(struct rn_gw_exchange *x, const void *data, size_t len) {
+  if (!rn_wire_utf8_ok(data, len)) {
+    rn_gw_fail(x, RN_REASON_GATEWAY_NOT_TEXT);
+    return false;
+  }
+  uint8_t *to = rn_gw_buffer_room(x->conn, &x->out, rn_gw_event_put(data, len, NULL), 0);
+  if (to != NULL)
+    x->out.len += rn_gw_event_put(data, len, to);
+  else
+    rn_gw_fail_for_memory(x);
+  return to != NULL;
+}
+
+/* False: x has failed. */
 static bool put_message(struct rn_gw_exchange *x, const void *data, size_t len) {
   const size_t head = x->form->protocol != RN_HTTP_UNARY ? RN_HTTP_ENVELOPE_BYTES : 0;
   if (len > x->loop->options->message_bytes) {
     rn_gw_fail_for_size(x, RN_GW_LIMIT_MESSAGE, "a message of the answer");
     return false;
   }
+  if (x->sends_events)
+    return put_event(x, data, len);
   if (head + len == 0)
     return true;
   uint8_t *to = rn_gw_buffer_room(x->conn, &x->out, head + len, 0);
@@ -159,6 +191,12 @@ static bool put_message(struct rn_gw_exchange *x, const void *data, size_t len) 
   return true;
 }
 
+static bool says_wrong_media(const struct rn_http_answer *a) {
+  return (a->code == RPCNET_CODE_UNIMPLEMENTED || a->code == RPCNET_CODE_INVALID_ARGUMENT) &&
+         a->text_bytes >= strlen(WRONG_MEDIA) &&
+         memcmp(a->text, WRONG_MEDIA, strlen(WRONG_MEDIA)) == 0;
+}
+
 static void finish_with_error(struct rn_gw_exchange *x, const struct rpcnet_answer *from,
                               const struct rn_message *typed) {
   struct rn_http_answer a = answer_for(x, from);
@@ -170,6 +208,7 @@ static void finish_with_error(struct rn_gw_exchange *x, const struct rpcnet_answ
   a.details_bytes = x->types == NULL ? from->details_len : 0;
   a.typed_error = typed->data;
   a.typed_error_bytes = typed->len;
+  a.status = says_wrong_media(&a) ? 415 : 0;
   finish(x, &a);
 }
 
@@ -212,17 +251,22 @@ void rn_gw_answer_unary(struct rn_gw_exchange *x, const struct rpcnet_answer *a)
     rn_gw_answer_end(x, a);
 }
 
-void rn_gw_answer_item(struct rn_gw_exchange *x, const struct rpcnet_answer *from) {
-  const bool was_empty = x->out.len == 0;
+void rn_gw_answer_head(struct rn_gw_exchange *x, const struct rpcnet_answer *from) {
+  struct rn_http_answer a = answer_for(x, from);
   uint64_t dropped = 0;
-  if (!put_result(x, from))
-    return;
-  if (x->responded && was_empty)
-    x->conn->protocol->resume(x);
-  if (x->responded)
-    return;
-  const struct rn_http_answer a = answer_for(x, from);
+  if (x->sends_events) /* trailers belong into the last event */
+    a.protocol = RN_HTTP_STREAM;
   x->early_count = from->metadata_count;
   respond(x, &a, false, &dropped);
   rn_gw_metric_add(x->loop->metrics, RN_GW_METADATA_DROPPED, dropped);
+}
+
+void rn_gw_answer_item(struct rn_gw_exchange *x, const struct rpcnet_answer *from) {
+  const bool was_empty = x->out.len == 0;
+  if (!put_result(x, from))
+    return;
+  if (!x->responded)
+    rn_gw_answer_head(x, from);
+  else if (was_empty)
+    x->conn->protocol->resume(x);
 }

@@ -9,7 +9,9 @@
 #include "gateway/upstream.h"
 #include "util/err.h"
 #include "wire/describe.h"
+#include "wire/schema.h"
 
+#define NO_MEMORY    "the gateway has no memory left"
 #define ASK_EVERY_NS RN_NS_PER_S
 #define DOUBT_NS     (RN_NS_PER_S / 2)
 #define OLD_NS       (2 * RN_NS_PER_S)
@@ -22,8 +24,9 @@ struct rn_gw_method {
   bool unary, streaming, typed, listed, doubted;
   bool absent;  /* the latest list says only that its service has gone */
   bool is_away; /* as the last answer about its description says */
-  struct rn_gw_question description;
+  struct rn_gw_question description, search;
   struct rn_gw_types *types;
+  struct rn_gw_versions versions, found; /* by the last search, and by the one that runs */
   char name[];
 };
 
@@ -32,6 +35,18 @@ void rn_gw_types_release(struct rn_gw_types *t) {
     return;
   rn_typed_fini(&t->typed);
   free(t);
+}
+
+void rn_gw_types_hold(struct rn_gw_types **holder, struct rn_gw_types *t) {
+  if (t != NULL)
+    t->holders++;
+  rn_gw_types_release(*holder);
+  *holder = t;
+}
+
+static void release_versions(struct rn_gw_versions *v) {
+  while (v->count > 0)
+    rn_gw_types_release(v->of[--v->count]);
 }
 
 /* ---- the table ---- */
@@ -60,12 +75,14 @@ static void forget_unlisted(struct rn_gw_catalog *c) {
   for (size_t i = 0; i < c->count; i++) {
     struct rn_gw_method *m = c->methods[i];
     RN_ASSERT(m != NULL);
-    if (m->listed || m->description.upstream != NULL) {
+    if (m->listed || m->description.upstream != NULL || m->search.upstream != NULL) {
       c->methods[kept++] = m;
       continue;
     }
     rn_gw_types_release(m->types);
+    release_versions(&m->versions);
     free(m->description.trouble);
+    free(m->search.trouble);
     free(m);
   }
   c->count = kept;
@@ -109,14 +126,30 @@ static void note_answer(struct rn_gw_loop *l, struct rn_gw_question *q, const ch
   rn_list_append(&l->runnable, &l->catalog.waiting);
 }
 
-static void ask(struct rn_gw_loop *l, struct rn_gw_question *q, const char *about,
+struct query {
+  const char *method, *about;
+  uint32_t timeout_ms;
+  uint64_t schema;
+};
+
+static struct query describe(const char *about, uint64_t schema) {
+  return (struct query){ RN_DESCRIBE_METHOD, about, ANSWER_MS, schema };
+}
+
+/* Without memory, `done` is called at once. */
+static void ask(struct rn_gw_loop *l, struct rn_gw_question *q, struct query what,
                 rpcnet_done *done, void *user) {
-  static const char no_memory[] = "the gateway has no memory left";
+  static const struct rpcnet_answer no_memory = { .data = NO_MEMORY,
+                                                  .len = sizeof(NO_MEMORY) - 1,
+                                                  .status = RPCNET_ANSWER_LIMIT,
+                                                  .code = RPCNET_CODE_RESOURCE_EXHAUSTED };
+  const struct rpcnet_call_options o = { RPCNET_SIZE(o), .timeout_ms = what.timeout_ms,
+                                         .schema = what.schema };
   q->upstream = rn_gw_upstream_take(l);
   q->asked_ns = rn_gw_now(l);
-  if (rpcnet_client_start(q->upstream->client, RN_DESCRIBE_METHOD, about, strlen(about), ANSWER_MS,
-                          done, user) == 0)
-    note_answer(l, q, no_memory, sizeof(no_memory) - 1);
+  if (rpcnet_client_start_with(q->upstream->client, what.method, what.about, strlen(what.about), &o,
+                               done, user) == 0)
+    done(user, &no_memory);
 }
 
 static bool is_old(const struct rn_gw_loop *l, const struct rn_gw_question *q) {
@@ -134,23 +167,52 @@ static bool is_stale(const struct rn_gw_question *q, uint64_t since_ns) {
 
 /* ---- the list ---- */
 
+/* The built-in methods, and gRPC's own, are no sign that anything useful is served. */
+static bool is_of_service(const char *method) {
+  static const char *const built_in[] = {
+#define RN_METHOD(name, kind, about_node) name,
+#include "schema/methods.def"
+  };
+  static const char *const starts[] = { "rpcnet.", "DirectorRegistry.", "grpc.health.",
+                                        "grpc.reflection.", "grpc.channelz." };
+  for (size_t i = 0; i < sizeof(built_in) / sizeof(built_in[0]); i++) {
+    if (strcmp(method, built_in[i]) == 0)
+      return false;
+  }
+  for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++) {
+    if (strncmp(method, starts[i], strlen(starts[i])) == 0)
+      return false;
+  }
+  return true;
+}
+
+static void take_method(struct rn_gw_loop *l, const struct rn_listed *line) {
+  struct rn_gw_method *m = method_of(l, line->name, line->name_bytes);
+  if (m == NULL || (line->absent && m->listed))
+    return;
+  m->unary = (m->listed && m->unary) || line->kind == RN_LISTED_UNARY;
+  m->streaming = (m->listed && m->streaming) || line->kind == RN_LISTED_STREAM;
+  m->typed = line->typed || ((line->absent || m->listed) && m->typed);
+  m->absent = line->absent;
+  m->listed = !line->absent;
+  m->doubted = false;
+  l->catalog.has_services = l->catalog.has_services || (m->listed && (m->typed || is_of_service(m->name)));
+}
+
 static void take_list(struct rn_gw_loop *l, const char *list, size_t len) {
   struct rn_gw_catalog *c = &l->catalog;
-  size_t pos = 0;
+  size_t pos = 0, lines[RN_LISTED_KIND_COUNT][2] = { 0 }; /* by kind and `absent` */
+  c->has_services = false;
   for (size_t i = 0; i < c->count; i++)
     c->methods[i]->listed = c->methods[i]->absent = false;
   for (struct rn_listed line; rn_listed_next(list, len, &pos, &line);) {
-    struct rn_gw_method *m =
-        line.kind != RN_LISTED_ROUTE ? method_of(l, line.name, line.name_bytes) : NULL;
-    if (m == NULL || (line.absent && m->listed))
-      continue;
-    m->unary = (m->listed && m->unary) || line.kind == RN_LISTED_UNARY;
-    m->streaming = (m->listed && m->streaming) || line.kind == RN_LISTED_STREAM;
-    m->typed = line.typed || (line.absent && m->typed);
-    m->absent = line.absent;
-    m->listed = !line.absent;
-    m->doubted = false;
+    lines[line.kind][line.absent]++;
+    if (line.kind == RN_LISTED_UNARY || line.kind == RN_LISTED_STREAM)
+      take_method(l, &line);
   }
+  c->is_partial = lines[RN_LISTED_PARTIAL][true] > 0;
+  c->has_unlisted = len == 0 || lines[RN_LISTED_PARTIAL][false] > 0 ||
+                    lines[RN_LISTED_ROUTE][false] > lines[RN_LISTED_ROUTE][true];
 }
 
 static bool is_passing(const struct rpcnet_answer *a) {
@@ -181,17 +243,20 @@ static void on_list(void *user, const struct rpcnet_answer *a) {
   note_answer(l, q, troubled ? a->data : NULL, a->len);
 }
 
+static void ask_for_list(struct rn_gw_loop *l) {
+  rn_wheel_cancel(&l->wheel, &l->catalog.timer);
+  rn_gw_count(l, RN_GW_LISTS);
+  ask(l, &l->catalog.list, describe("", 0), on_list, l);
+}
+
 void rn_gw_catalog_refresh(struct rn_gw_loop *l) {
   struct rn_gw_catalog *c = &l->catalog;
   if (c->list.upstream != NULL)
     return;
-  if (c->list.asked_ns != 0 && rn_gw_now(l) < c->list.asked_ns + ASK_EVERY_NS) {
+  if (c->list.asked_ns != 0 && rn_gw_now(l) < c->list.asked_ns + ASK_EVERY_NS)
     rn_wheel_set(&l->wheel, &c->timer, c->list.asked_ns + ASK_EVERY_NS);
-    return;
-  }
-  rn_wheel_cancel(&l->wheel, &c->timer);
-  rn_gw_count(l, RN_GW_LISTS);
-  ask(l, &c->list, "", on_list, l);
+  else
+    ask_for_list(l);
 }
 
 static void on_timer(struct rn_timer *t) {
@@ -204,10 +269,10 @@ static void on_doubt_over(struct rn_timer *t) {
 }
 
 /* Gives a new list a moment to come. False: the call waits, and is woken to ask again. */
-static bool has_waited_briefly(struct rn_gw_loop *l, uint64_t since_ns) {
+static bool has_waited(struct rn_gw_loop *l, uint64_t since_ns, uint64_t most_ns) {
   struct rn_gw_catalog *c = &l->catalog;
   if (is_final(&c->list, since_ns) ||
-      (c->list.upstream != NULL && rn_gw_now(l) >= c->list.asked_ns + DOUBT_NS))
+      (c->list.upstream != NULL && rn_gw_now(l) >= c->list.asked_ns + most_ns))
     return true;
   rn_gw_catalog_refresh(l);
   if (!rn_timer_is_set(&c->doubt_timer))
@@ -225,32 +290,40 @@ void rn_gw_catalog_init(struct rn_gw_catalog *c) {
 /* ---- descriptions ---- */
 
 /* A typed service may have methods without a description. */
+static bool says_none(const struct rpcnet_answer *a) {
+  return a->code == RPCNET_CODE_NOT_FOUND || a->code == RPCNET_CODE_UNKNOWN;
+}
+
+/* Notes the answer to q. Returns its types, with one count; NULL: it has none. */
+static struct rn_gw_types *take_types(struct rn_gw_method *m, struct rn_gw_question *q,
+                                      const struct rpcnet_answer *a) {
+  struct rpcnet_why why = { NO_MEMORY };
+  if (a->status != RPCNET_ANSWER_OK) {
+    note_answer(m->loop, q, says_none(a) ? NULL : a->data, a->len);
+    return NULL;
+  }
+  struct rn_gw_types *t = calloc(1, sizeof(*t));
+  if (t != NULL)
+    t->holders = 1;
+  if (t == NULL || !rn_typed_init(&t->typed, m->name, a->data, a->len, &why)) {
+    rn_gw_types_release(t);
+    note_answer(m->loop, q, why.text, sizeof(why.text));
+    return NULL;
+  }
+  t->typed.schema = rn_schema_hash(a->data, a->len);
+  note_answer(m->loop, q, NULL, 0);
+  return t;
+}
+
 static void on_description(void *user, const struct rpcnet_answer *a) {
   struct rn_gw_method *m = user;
-  struct rpcnet_why why = { "the gateway has no memory left" };
-  struct rn_gw_types *t = NULL;
+  struct rn_gw_types *t = take_types(m, &m->description, a);
   m->is_away = rn_gw_says_away(a);
-  if (a->status != RPCNET_ANSWER_OK && a->code != RPCNET_CODE_NOT_FOUND &&
-      a->code != RPCNET_CODE_UNKNOWN) {
-    note_answer(m->loop, &m->description, a->data, a->len);
-    return;
-  }
-  if (a->status == RPCNET_ANSWER_OK) {
-    t = calloc(1, sizeof(*t));
-    if (t != NULL)
-      t->holders = 1;
-    if (t == NULL || !rn_typed_init(&t->typed, m->name, a->data, a->len, &why)) {
-      rn_gw_types_release(t);
-      note_answer(m->loop, &m->description, why.text, sizeof(why.text));
-      return;
-    }
-  }
   /* The workers may have left since the list was made. Their successors will be typed too. */
-  if (t != NULL || m->types == NULL) {
+  if (t != NULL) {
     rn_gw_types_release(m->types);
     m->types = t;
   }
-  note_answer(m->loop, &m->description, NULL, 0);
 }
 
 static bool find_types(struct rn_gw_method *m, uint64_t since_ns, struct rn_gw_found *out) {
@@ -263,11 +336,71 @@ static bool find_types(struct rn_gw_method *m, uint64_t since_ns, struct rn_gw_f
   const bool lacks = m->types == NULL && q->trouble != NULL;
   const bool waits = !is_final(q, since_ns) && (lacks || is_stale(q, since_ns));
   if (q->upstream == NULL && (waits || (m->listed && is_old(m->loop, q))))
-    ask(m->loop, q, m->name, on_description, m);
+    ask(m->loop, q, describe(m->name, 0), on_description, m);
   out->types = m->types;
   out->trouble = m->types == NULL ? q->trouble : NULL;
   out->is_away = out->trouble != NULL && m->is_away;
   return !waits || q->upstream == NULL;
+}
+
+/* ---- versions ---- */
+
+static struct rn_gw_types *version_in(const struct rn_gw_versions *v, uint64_t schema) {
+  for (uint32_t i = 0; i < v->count; i++) {
+    if (v->of[i]->typed.schema == schema)
+      return v->of[i];
+  }
+  return NULL;
+}
+
+/* Asks for the next version, until one comes a second time. */
+static void on_version(void *user, const struct rpcnet_answer *a) {
+  struct rn_gw_method *m = user;
+  struct rn_gw_types *t = take_types(m, &m->search, a);
+  m->versions.is_partial |= m->versions.trouble != NULL;
+  m->versions.trouble = NULL; /* its text is gone */
+  if (t != NULL && m->found.count < RN_GW_VERSIONS &&
+      version_in(&m->found, t->typed.schema) == NULL) {
+    m->found.of[m->found.count++] = t;
+    ask(m->loop, &m->search, describe(m->name, t->typed.schema + 1), on_version, m);
+    return;
+  }
+  rn_gw_types_release(t);
+  release_versions(&m->versions);
+  m->versions = m->found;
+  m->versions.is_partial = a->status != RPCNET_ANSWER_OK && is_passing(a);
+  m->versions.trouble = m->versions.is_partial ? NULL : m->search.trouble;
+  m->found.count = 0;
+}
+
+const struct rn_gw_versions *rn_gw_catalog_versions(struct rn_gw_loop *l, const char *method,
+                                                    uint64_t since_ns) {
+  static const struct rn_gw_versions none = { .trouble = NO_MEMORY };
+  struct rn_gw_method *m = method_of(l, method, strlen(method));
+  if (m == NULL)
+    return &none;
+  if (m->versions.asked_ns < since_ns && m->search.upstream == NULL) {
+    m->found.asked_ns = rn_gw_now(l);
+    ask(l, &m->search, describe(m->name, RN_SCHEMA_UNDESCRIBED), on_version, m);
+  }
+  return m->versions.asked_ns >= since_ns ? &m->versions : NULL;
+}
+
+struct rn_gw_types *rn_gw_catalog_version(const struct rn_gw_loop *l, const char *method,
+                                          uint64_t schema) {
+  const struct rn_gw_method *m = look_up(&l->catalog, method, strlen(method));
+  if (m == NULL)
+    return NULL;
+  struct rn_gw_types *t = version_in(&m->versions, schema);
+  return t != NULL ? t : version_in(&m->found, schema);
+}
+
+void rn_gw_catalog_prefer(struct rn_gw_loop *l, const char *method, struct rn_gw_types *t) {
+  struct rn_gw_method *m = look_up(&l->catalog, method, strlen(method));
+  if (m == NULL)
+    return;
+  m->typed = m->typed || t != NULL;
+  rn_gw_types_hold(&m->types, t);
 }
 
 /* ---- for calls ---- */
@@ -277,22 +410,24 @@ bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
   const struct rn_gw_question *q = &l->catalog.list;
   if (l->catalog.is_unreached && q->trouble != NULL) {
     *out = (struct rn_gw_found){ .trouble = q->trouble };
-    return has_waited_briefly(l, wish->since_ns); /* its client may then go elsewhere in time */
+    return has_waited(l, wish->since_ns, DOUBT_NS); /* its client may then go elsewhere in time */
   }
   const size_t len = strlen(wish->method);
   struct rn_gw_method *m = look_up(&l->catalog, wish->method, len);
   const bool named = (m == NULL || !m->listed) &&
                      rn_routes_match(&l->options->streaming, wish->method, len) != RN_ROUTE_NONE;
-  const bool misses = wish->is_retry || (m != NULL ? m->doubted : !named && !wish->may_lack);
-  const bool waits = misses || is_stale(q, wish->since_ns);
+  const bool misses = wish->is_retry || (m != NULL ? m->doubted : !named);
+  const bool waits = wish->is_retry || is_stale(q, wish->since_ns);
   if (!is_final(q, wish->since_ns) && (waits || is_old(l, q)))
     rn_gw_catalog_refresh(l);
-  const bool needs_list = !wish->may_lack && (misses || wish->is_json);
-  if (waits && !(needs_list ? is_final(q, wish->since_ns) : has_waited_briefly(l, wish->since_ns)))
+  const bool needs_list = misses || wish->is_json;
+  if (waits &&
+      !(needs_list ? is_final(q, wish->since_ns) : has_waited(l, wish->since_ns, DOUBT_NS)))
     return false;
   *out = (struct rn_gw_found){ .unary = m != NULL && m->unary && !named,
                                .streaming = named || (m != NULL && m->streaming),
                                .listed = m != NULL && m->listed,
+                               .typed = m != NULL && m->typed,
                                .doubted = m != NULL && m->doubted,
                                .trouble = m == NULL && waits && needs_list ? q->trouble : NULL };
   return m == NULL || !m->typed || !wish->types || find_types(m, wish->since_ns, out);
@@ -325,14 +460,48 @@ void rn_gw_catalog_unreached(struct rn_gw_loop *l, const char *why, size_t len) 
   warn(l, "the server cannot be used", why, len);
 }
 
-bool rn_gw_catalog_has_service(const struct rn_gw_loop *l, const char *name, size_t len) {
+/* ---- for health checks ---- */
+
+/* A server of the Rust crate has no such method. It is ready if it answers. */
+static void on_ready(void *user, const struct rpcnet_answer *a) {
+  static const char unready[] = "the server is not ready\n";
+  struct rn_gw_loop *l = user;
+  struct rn_gw_question *q = &l->catalog.ready;
+  if (a->status == RPCNET_ANSWER_OK)
+    note_answer(l, q, a->len > 0 && *(const uint8_t *)a->data == 1 ? NULL : unready,
+                sizeof(unready));
+  else
+    note_answer(l, q, a->code == RPCNET_CODE_UNIMPLEMENTED ? NULL : a->data, a->len);
+}
+
+bool rn_gw_catalog_has_ready(struct rn_gw_loop *l, uint64_t since_ns) {
+  struct rn_gw_question *q = &l->catalog.ready;
+  if (!is_final(q, since_ns) && q->upstream == NULL)
+    ask(l, q, (struct query){ "ready", "", RN_GW_READY_MS, 0 }, on_ready, l);
+  return is_final(q, since_ns);
+}
+
+/* One silent worker delays a director's list, for longer than a probe waits. */
+bool rn_gw_catalog_has_list(struct rn_gw_loop *l, uint64_t since_ns) {
+  const struct rn_gw_question *q = &l->catalog.list;
+  if (!is_final(q, since_ns) && q->upstream == NULL)
+    ask_for_list(l);
+  return has_waited(l, since_ns, is_stale(q, since_ns) ? RN_GW_READY_MS * RN_NS_PER_MS : DOUBT_NS);
+}
+
+enum rn_gw_presence rn_gw_catalog_service(const struct rn_gw_loop *l, const char *name,
+                                          size_t len) {
   const struct rn_gw_catalog *c = &l->catalog;
+  enum rn_gw_presence found = RN_GW_UNLISTED;
   if (memchr(name, '\0', len) != NULL)
-    return false;
+    return found;
   for (size_t i = place_of(c, name, len);
        i < c->count && strncmp(c->methods[i]->name, name, len) == 0; i++) {
-    if (c->methods[i]->listed && c->methods[i]->name[len] == '.')
-      return true;
+    const struct rn_gw_method *m = c->methods[i];
+    if (m->name[len] == '.' && m->listed)
+      return RN_GW_PRESENT;
+    if (m->name[len] == '.' && m->absent)
+      found = RN_GW_ABSENT;
   }
-  return false;
+  return found;
 }

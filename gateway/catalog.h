@@ -2,9 +2,10 @@
  * does not say whether a call is unary, and JSON has to be converted for a typed method.
  *
  * A call that finds the list older than 2 s has it fetched again. It waits for that only if the
- * list is older than 10 s, or lacks its method. Only a call that cannot be made without a new list
- * waits for more than half a second. A list is asked for at most once a second, and
- * never without a call. A method is remembered while its workers are away. */
+ * list is older than 10 s, or lacks a method that the server has. Only a call that cannot be made
+ * without a new list waits for more than half a second. Calls ask for a list at most once a second.
+ * A method is remembered while its workers are away. All of this may be out of date, so workers
+ * check the types of each call: wire/schema.h. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -16,6 +17,10 @@
 #include "util/list.h"
 #include "util/wheel.h"
 
+#define RN_GW_VERSIONS 8u
+#define RN_GW_FRESH_NS UINT64_C(100000000) /* calls share an answer that is this recent */
+#define RN_GW_READY_MS 3000u
+
 struct rn_gw_loop;
 struct rn_gw_method;
 
@@ -23,6 +28,15 @@ struct rn_gw_method;
 struct rn_gw_types {
   struct rn_typed typed;
   uint32_t holders;
+};
+
+/* The versions of a method that its workers have. */
+struct rn_gw_versions {
+  struct rn_gw_types *of[RN_GW_VERSIONS];
+  uint32_t count;
+  uint64_t asked_ns;
+  bool is_partial;     /* the search has met a passing failure */
+  const char *trouble; /* not NULL: it has met a lasting one */
 };
 
 /* A question that is put to the server again and again. */
@@ -34,9 +48,12 @@ struct rn_gw_question {
 };
 
 struct rn_gw_catalog {
-  struct rn_gw_question list;
+  struct rn_gw_question list, ready; /* `ready` has trouble unless the server is ready */
   struct rn_timer timer, doubt_timer;
   bool is_unreached;             /* a call has found no connection, and no list has come since */
+  bool is_partial;               /* some workers have not responded for the latest list */
+  bool has_unlisted;             /* some have, but list nothing */
+  bool has_services;             /* it has a method of an application or a plugin */
   struct rn_gw_method **methods; /* by name */
   size_t count;
   struct rn_list waiting; /* exchanges, by their run_node */
@@ -48,12 +65,12 @@ struct rn_gw_wish {
   bool types;        /* it needs the description, if there is one */
   bool is_json;      /* it is converted if the method has become a typed one */
   bool is_retry;     /* it waits for a new list in any case */
-  bool may_lack;     /* it does not wait just because the list lacks the method */
 };
 
 struct rn_gw_found {
   bool unary, streaming;     /* neither: the method is not known */
   bool listed;               /* by the latest list */
+  bool typed;                /* its service has a describer */
   bool doubted;              /* see rn_gw_catalog_doubt */
   bool is_away;              /* it is typed, and its service has to come back to describe it */
   struct rn_gw_types *types; /* NULL: plain bytes. Not counted for the caller */
@@ -74,13 +91,31 @@ bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
 
 /* A call of a method that is not listed has been served. Its later calls do not wait. */
 void rn_gw_catalog_learn(struct rn_gw_loop *l, const char *method);
-/* The server has refused the method as unknown. Its next call waits for a new list. */
+/* The server has refused the method as unknown. Its next call asks about it first. */
 void rn_gw_catalog_doubt(struct rn_gw_loop *l, const char *method);
 
 /* A call has waited long for a connection, in vain. */
 void rn_gw_catalog_unreached(struct rn_gw_loop *l, const char *why, size_t len);
 
-/* Whether the latest list has a method that begins with the service's name and a dot. */
-bool rn_gw_catalog_has_service(const struct rn_gw_loop *l, const char *name, size_t len);
+/* The method's versions, as found since since_ns. Valid until the next turn. NULL: wait, as for
+ * rn_gw_catalog_find. */
+const struct rn_gw_versions *rn_gw_catalog_versions(struct rn_gw_loop *l, const char *method,
+                                                    uint64_t since_ns);
+/* A version that is known already, or NULL. Not counted for the caller. */
+struct rn_gw_types *rn_gw_catalog_version(const struct rn_gw_loop *l, const char *method,
+                                          uint64_t schema);
+/* Later calls of the method begin with this version. NULL: it has no types any more. */
+void rn_gw_catalog_prefer(struct rn_gw_loop *l, const char *method, struct rn_gw_types *t);
 
+/* Whether catalog.ready, or the list, is as recent as since_ns, or will not be soon. False: wait,
+ * as for rn_gw_catalog_find. */
+bool rn_gw_catalog_has_ready(struct rn_gw_loop *l, uint64_t since_ns);
+bool rn_gw_catalog_has_list(struct rn_gw_loop *l, uint64_t since_ns);
+
+/* What the latest list says of the methods that begin with the service's name and a dot. */
+enum rn_gw_presence { RN_GW_UNLISTED, RN_GW_ABSENT, RN_GW_PRESENT };
+enum rn_gw_presence rn_gw_catalog_service(const struct rn_gw_loop *l, const char *name, size_t len);
+
+/* Makes *holder hold t in place of what it held. Either may be NULL. */
+void rn_gw_types_hold(struct rn_gw_types **holder, struct rn_gw_types *t);
 void rn_gw_types_release(struct rn_gw_types *t); /* NULL is fine */

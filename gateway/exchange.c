@@ -1,6 +1,7 @@
 /* gateway/exchange.c */
 #include "gateway/exchange.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "gateway/upstream.h"
@@ -27,7 +28,7 @@ struct rn_gw_exchange *rn_gw_exchange_new(struct rn_gw_conn *c) {
     return NULL;
   }
   *x = (struct rn_gw_exchange){
-    .loop = c->loop, .conn = c, .request = r, .deadline_ns = UINT64_MAX
+    .loop = c->loop, .conn = c, .request = r, .request_bytes = sizeof(*r), .deadline_ns = UINT64_MAX
   };
   rn_http_request_init(r);
   rn_list_init(&x->run_node);
@@ -38,11 +39,30 @@ struct rn_gw_exchange *rn_gw_exchange_new(struct rn_gw_conn *c) {
   return x;
 }
 
-static void free_request(struct rn_gw_exchange *x) {
-  if (x->request != NULL)
-    rn_gw_conn_refund(x->conn, sizeof(*x->request));
+void rn_gw_exchange_commit(struct rn_gw_exchange *x) {
+  if (x->request == NULL)
+    return;
+  rn_gw_conn_refund(x->conn, x->request_bytes);
   free(x->request);
   x->request = NULL;
+  x->keeps = false;
+  rn_gw_buffer_clear(x->conn, &x->kept);
+}
+
+static_assert(sizeof(struct rn_http_request) - offsetof(struct rn_http_request, fields) -
+                      sizeof(((struct rn_http_request *)NULL)->fields) <
+                  sizeof(uint64_t),
+              "the metadata comes last");
+
+/* Most of a request is room for metadata. */
+static void shrink_request(struct rn_gw_exchange *x) {
+  const size_t bytes = offsetof(struct rn_http_request, fields) + x->request->fields_bytes;
+  struct rn_http_request *r = realloc(x->request, bytes);
+  if (r == NULL)
+    return;
+  rn_gw_conn_refund(x->conn, x->request_bytes - bytes);
+  x->request = r;
+  x->request_bytes = bytes;
 }
 
 /* Says how much librpcnet holds for x now. False: that is more than the connection may have. */
@@ -60,23 +80,27 @@ static void leave_upstream(struct rn_gw_exchange *x) {
   x->upstream = NULL;
 }
 
+static void close_stream(struct rn_gw_exchange *x) {
+  x->upstream->is_due = true;
+  rpcnet_stream_close(x->stream);
+  x->stream = NULL;
+  leave_upstream(x);
+}
+
 void rn_gw_exchange_stop(struct rn_gw_exchange *x) {
   if (x->state == RN_GW_OVER)
     return;
   x->state = RN_GW_OVER;
   x->awaited_ns = x->owed = 0;
-  if (x->upstream != NULL)
-    x->upstream->is_due = true;
   if (x->stream != NULL) {
-    rpcnet_stream_close(x->stream);
-    x->stream = NULL;
-    leave_upstream(x);
+    close_stream(x);
   } else if (x->upstream != NULL) { /* on_done follows */
+    x->upstream->is_due = true;
     (void)rpcnet_client_cancel(x->upstream->client, x->call);
   }
   (void)lend(x, 0);
   rn_gw_upload_release(x, 0);
-  free_request(x);
+  rn_gw_exchange_commit(x);
   rn_gw_buffer_clear(x->conn, &x->in);
   rn_gw_buffer_clear(x->conn, &x->decoded);
   rn_list_remove(&x->run_node);
@@ -229,7 +253,7 @@ static bool is_held_back(struct rn_gw_exchange *x) {
     x->conn->protocol->credit(x, 0, 0); /* 100 Continue */
   } else {
     x->awaited_ns = 0;
-    rn_gw_upload_hold(x, bytes);
+    rn_gw_upload_hold(x, x->keeps ? 2 * bytes : bytes);
   }
   return x->admitted_bytes == 0;
 }
@@ -246,6 +270,7 @@ struct context {
 
 /* False: its time is over, and x has failed. */
 static bool fill_context(struct rn_gw_exchange *x, uint64_t otherwise_ns, struct context *out) {
+  static const struct rpcnet_origin anonymous = { .family = 4 };
   const struct rn_http_request *r = x->request;
   const struct rn_fields fields = { r->fields, r->fields_bytes };
   const uint64_t now_ns = rn_gw_now(x->loop);
@@ -263,9 +288,14 @@ static bool fill_context(struct rn_gw_exchange *x, uint64_t otherwise_ns, struct
     .trace = &r->trace,
     .trace_state = r->trace_state,
     .caller_key = x->conn->caller_key,
-    /* A node believes only a proxy that has a certificate. */
-    .origin = x->loop->options->client.cert != NULL ? &x->conn->origin : NULL,
+    /* A node believes only a proxy that has a certificate. Any origin marks us as a proxy. */
+    .origin = x->loop->options->client.cert != NULL ? &x->conn->origin : &anonymous,
+    .schema = x->schema,
   };
+  if (o->hash_key_len == 0 && x->retry.hash_key != 0) {
+    o->hash_key = &x->retry.hash_key;
+    o->hash_key_len = sizeof(x->retry.hash_key);
+  }
   (void)rn_metadata_list_bytes(fields, &o->metadata_count);
   o->metadata = rn_metadata_list(fields, o->metadata_count, &out->entries);
   return true;
@@ -291,41 +321,53 @@ static void on_done(void *user, const struct rpcnet_answer *a) {
   leave_upstream(x);
   if (x->conn == NULL) {
     exchange_free(x);
+    return;
+  }
+  (void)lend(x, 0);
+  if (x->state == RN_GW_ASKED) {
+    rn_gw_look_up_answer(x, a);
   } else if (x->state == RN_GW_CALLED && x->is_health) {
     rn_gw_health_answer(x, a);
-  } else if (x->state == RN_GW_CALLED) {
+  } else if (x->state == RN_GW_CALLED && !rn_gw_retry_begin(x, a)) {
     note_end(x, a);
-    (void)lend(x, 0);
     rn_gw_answer_unary(x, a);
   }
 }
 
-/* The request is no longer needed. */
 static void enter(struct rn_gw_exchange *x, enum rn_gw_state state) {
   x->state = state;
-  x->method = !x->is_health ? strdup(x->request->method) : NULL;
-  free_request(x);
+  if (x->method == NULL)
+    x->method = strdup(x->request->method);
+  if (x->keeps)
+    shrink_request(x);
+  else
+    rn_gw_exchange_commit(x);
 }
 
-void rn_gw_exchange_call(struct rn_gw_exchange *x, const char *method, struct rn_http_bytes params,
-                         const struct rpcnet_call_options *options) {
+void rn_gw_exchange_call(struct rn_gw_exchange *x, const char *method,
+                         struct rn_http_bytes params) {
+  struct context context;
+  if (!fill_context(x, x->is_patient ? DAY_MS * RN_NS_PER_MS : x->loop->options->timeout_ns,
+                    &context))
+    return;
+  if (x->is_health && context.options.timeout_ms > RN_GW_READY_MS)
+    context.options.timeout_ms = RN_GW_READY_MS;
   if (!lend(x, params.len)) {
     rn_gw_fail_for_memory(x);
     return;
   }
   x->upstream = rn_gw_upstream_take(x->loop);
-  x->call = rpcnet_client_start_with(x->upstream->client, method, params.data, params.len, options,
-                                     on_done, x);
+  x->call = rpcnet_client_start_with(x->upstream->client, method, params.data, params.len,
+                                     &context.options, on_done, x);
   if (x->call == 0) {
     leave_upstream(x);
     rn_gw_fail_for_memory(x);
     return;
   }
   enter(x, RN_GW_CALLED);
-  rn_gw_upload_release(x, params.len);
+  rn_gw_retry_keep(x);
+  rn_gw_upload_release(x, params.len + x->kept.len);
   x->awaited_ns = 0;
-  rn_gw_buffer_clear(x->conn, &x->in);
-  rn_gw_buffer_clear(x->conn, &x->decoded);
 }
 
 static void fail_for_count(struct rn_gw_exchange *x, const char *how_many) {
@@ -339,7 +381,6 @@ static void fail_for_count(struct rn_gw_exchange *x, const char *how_many) {
  * streaming one, and wait to hear that there is no such method. */
 static void gather(struct rn_gw_exchange *x) {
   struct rn_http_bytes message;
-  struct context context;
   const enum rn_gw_input found = rn_gw_input_peek(x, &message);
   if (found == RN_GW_INPUT_NONE || (found == RN_GW_INPUT_PART && is_held_back(x)))
     return;
@@ -351,9 +392,8 @@ static void gather(struct rn_gw_exchange *x) {
     await_input(x, true);
   else if (x->is_health)
     rn_gw_health_check(x, message);
-  else if (fill_context(x, x->is_patient ? DAY_MS * RN_NS_PER_MS : x->loop->options->timeout_ns,
-                        &context))
-    rn_gw_exchange_call(x, x->request->method, message, &context.options);
+  else
+    rn_gw_exchange_call(x, x->request->method, message);
 }
 
 /* ---- streams ---- */
@@ -365,12 +405,24 @@ static void on_ready(void *user, struct rpcnet_stream *s) {
   rn_gw_exchange_wake(x);
 }
 
+/* The first message chooses among the versions of a typed method. Only the handler of a
+ * bidirectional stream may speak before it. */
+static bool opens_with_message(const struct rn_gw_exchange *x) {
+  const struct rn_description *d = x->types != NULL ? x->types->typed.wire : NULL;
+  return x->sends_events || (d != NULL && !(d->takes_stream && d->gives_stream));
+}
+
 static void open_stream(struct rn_gw_exchange *x) {
   struct rn_http_bytes first;
   struct context context;
   const enum rn_gw_input found = rn_gw_input_peek(x, &first);
-  if (found == RN_GW_INPUT_NONE || (found == RN_GW_INPUT_PART && is_held_back(x)) ||
-      !fill_context(x, 0, &context))
+  if (found == RN_GW_INPUT_NONE || (found == RN_GW_INPUT_PART && is_held_back(x)))
+    return;
+  if (found == RN_GW_INPUT_PART && opens_with_message(x)) {
+    await_input(x, x->sends_events || x->in.len > 0);
+    return;
+  }
+  if (!fill_context(x, 0, &context))
     return;
   x->upstream = rn_gw_upstream_take(x->loop);
   x->stream = rpcnet_stream_open_with(x->upstream->client, x->request->method, &context.options,
@@ -399,12 +451,12 @@ static void send_items(struct rn_gw_exchange *x) {
   while (!x->is_deaf && (found = rn_gw_input_peek(x, &item)) == RN_GW_INPUT_MESSAGE) {
     const int result = rpcnet_stream_send(x->stream, item.data, item.len, 0);
     x->awaited_ns = 0;
-    x->is_blocked = result == RPCNET_AGAIN;
+    x->is_blocked = result == RPCNET_AGAIN || (result == RPCNET_CLOSED && x->keeps);
     if (x->is_blocked)
       return;
     x->upstream->is_due = true;
     if (result == RPCNET_OK) {
-      rn_gw_input_next(x);
+      rn_gw_retry_keep(x);
     } else if (result == RPCNET_CLOSED) {
       stop_sending(x);
     } else {
@@ -430,7 +482,7 @@ static void take_items(struct rn_gw_exchange *x) {
       return;
     if (a->status == RPCNET_ANSWER_OK && a->failed_item == 0) {
       rn_gw_answer_item(x, a);
-    } else {
+    } else if (!rn_gw_retry_begin(x, a)) {
       note_end(x, a);
       rn_gw_answer_end(x, a);
     }
@@ -441,9 +493,18 @@ static void take_items(struct rn_gw_exchange *x) {
 static void serve_stream(struct rn_gw_exchange *x) {
   send_items(x);
   take_items(x);
+  if (x->state == RN_GW_RETRY) {
+    close_stream(x);
+    (void)lend(x, 0);
+    return;
+  }
+  if (x->keeps && x->responded) { /* a worker has accepted the schema */
+    rn_gw_exchange_commit(x);
+    on_ready(x, x->stream);
+  }
   if (x->state == RN_GW_STREAM && !lend(x, STREAM_BYTES + rpcnet_stream_memory(x->stream)))
     rn_gw_fail_for_memory(x);
-  rn_gw_upload_release(x, x->responded ? 0 : x->lent + x->need);
+  rn_gw_upload_release(x, x->responded ? 0 : x->lent + x->need + x->kept.len);
 }
 
 /* ---- before the call ---- */
@@ -494,101 +555,15 @@ static void judge(struct rn_gw_exchange *x) {
     admit(x);
 }
 
-/* False: the request does not fit the method, and x has failed. */
-static bool fits(struct rn_gw_exchange *x, const struct rn_gw_found *m) {
-  const char *method = x->request->method;
-  const enum rn_http_protocol protocol = x->form->protocol;
-  if (m->types != NULL && x->form->codec == RN_HTTP_PROTO)
-    rn_gw_failf(x, RN_REASON_GATEWAY_CONTENT_TYPE, 415,
-                "%s is a typed method, which takes no protobuf: send JSON, or its %s as "
-                "application/octet-stream",
-                method, m->types->typed.wire->codec_name);
-  else if (protocol == RN_HTTP_UNARY && m->streaming && !m->unary)
-    rn_gw_failf(x, RN_REASON_GATEWAY_CONTENT_TYPE, 415,
-                "%s is a streaming method: call it with gRPC, or as application/connect+json or "
-                "application/connect+proto",
-                method);
-  else if (protocol == RN_HTTP_STREAM && m->unary && !m->streaming && m->listed)
-    rn_gw_failf(x, RN_REASON_GATEWAY_CONTENT_TYPE, 415,
-                "%s is a unary method: call it with gRPC, or as application/json or "
-                "application/proto",
-                method);
-  return x->state != RN_GW_OVER;
-}
-
-/* A call whose kind or types only its service can tell waits here, and not at the server. */
-static void await_service(struct rn_gw_exchange *x) {
-  x->away_ns = rn_gw_now(x->loop) + 1;
-  if (x->away_ns - x->since_ns < RN_GW_CONNECT_MS * RN_NS_PER_MS)
-    rn_gw_exchange_wake(x);
-  else
-    rn_gw_fail(x, RN_REASON_GATEWAY_SERVICE_AWAY);
-}
-
-static void on_asked(void *user, const struct rpcnet_answer *a) {
-  struct rn_gw_exchange *x = user;
-  leave_upstream(x);
-  if (x->conn == NULL) {
-    exchange_free(x);
-  } else if (x->state == RN_GW_ASKED) {
-    x->state = RN_GW_LOOK_UP;
-    x->has_asked = !rn_gw_says_away(a);
-    if (x->has_asked && x->away_ns == 0)
-      rn_gw_exchange_wake(x);
-    else
-      await_service(x); /* if it is back, the next list has it */
-  }
-}
-
-/* A director lists nothing of workers that have left a route, but calls still wait for them. */
-static void ask_about_method(struct rn_gw_exchange *x) {
+void rn_gw_exchange_ask(struct rn_gw_exchange *x) {
   const char *method = x->request->method;
   x->state = RN_GW_ASKED;
   x->upstream = rn_gw_upstream_take(x->loop);
   x->call = rpcnet_client_start(x->upstream->client, RN_DESCRIBE_METHOD, method, strlen(method),
-                                RN_GW_CONNECT_MS, on_asked, x);
+                                RN_GW_CONNECT_MS, on_done, x);
   if (x->call == 0) {
     leave_upstream(x);
     rn_gw_fail_for_memory(x);
-  }
-}
-
-static void look_up(struct rn_gw_exchange *x) {
-  const char *method = x->request->method;
-  const bool checks = strcmp(method, RN_HTTP_HEALTH_METHOD) == 0;
-  struct rn_gw_found m;
-  if (!rn_gw_catalog_find(
-          x->loop,
-          &(struct rn_gw_wish){ .method = method,
-                                .since_ns = x->away_ns != 0 ? x->away_ns : x->since_ns,
-                                .is_retry = x->away_ns != 0,
-                                .types = x->form->codec != RN_HTTP_BYTES,
-                                .is_json = x->form->codec == RN_HTTP_JSON,
-                                .may_lack = checks },
-          &m)) {
-    rn_list_push_back(&x->loop->catalog.waiting, &x->run_node);
-    return;
-  }
-  x->is_health =
-      checks &&
-      (!m.listed || x->form->codec == RN_HTTP_JSON || !rn_gw_upstream_is_connected(x->loop) ||
-       rn_routes_match(&x->loop->options->policy.allow, method, strlen(method)) == RN_ROUTE_NONE);
-  x->is_doubted = m.doubted;
-  x->is_known = m.unary || m.streaming || x->is_health;
-  if (x->is_health) {
-    x->state = RN_GW_GATHER;
-  } else if (m.is_away) {
-    await_service(x);
-  } else if (m.trouble != NULL) {
-    rn_gw_failf(x, RN_REASON_GATEWAY_NO_SERVER, 0, "%s", m.trouble);
-  } else if (!x->is_known && !x->has_asked && x->form->codec != RN_HTTP_BYTES) {
-    ask_about_method(x);
-  } else if (fits(x, &m)) {
-    x->types = m.types;
-    if (x->types != NULL)
-      x->types->holders++;
-    const bool streams = x->form->protocol == RN_HTTP_STREAM || (m.streaming && !m.unary);
-    x->state = streams ? RN_GW_OPEN : RN_GW_GATHER;
   }
 }
 
@@ -602,15 +577,19 @@ void rn_gw_exchange_run(struct rn_gw_exchange *x) {
   if (x->state != RN_GW_OVER && x->input_lost)
     rn_gw_fail_for_memory(x);
   if (x->state == RN_GW_LOOK_UP)
-    look_up(x);
+    rn_gw_look_up(x);
+  if (x->state == RN_GW_RETRY)
+    rn_gw_retry_run(x);
   if (x->state == RN_GW_OPEN)
     open_stream(x);
   if (x->state == RN_GW_GATHER)
     gather(x);
   else if (x->state == RN_GW_STREAM)
     serve_stream(x);
-  else if (x->state == RN_GW_CALLED && x->in.len > 0 && !x->conn->monitors)
+  else if (x->state == RN_GW_CALLED && x->in.len > 0)
     fail_for_count(x, "more");
+  if (x->state == RN_GW_HEALTH)
+    rn_gw_health_run(x);
   if (x->state != RN_GW_OVER)
     set_timer(x);
   else if (x->is_abandoned)

@@ -63,13 +63,37 @@ static bool unzip(struct rn_gw_exchange *x, struct rn_http_bytes from) {
   return x->state != RN_GW_OVER;
 }
 
+static bool encode(const struct rn_gw_types *t, struct rn_http_bytes json, struct rn_message *out,
+                   struct rpcnet_why *why) {
+  return rn_typed_request(&t->typed, json.len > 0 ? (const char *)json.data : NULL, json.len, out,
+                          why);
+}
+
+/* For JSON that does not fit x's types, which may be out of date. False: x has to wait. */
+static bool try_versions(struct rn_gw_exchange *x, struct rn_http_bytes json,
+                         struct rn_message *out, struct rpcnet_why *why) {
+  const struct rn_gw_versions *v = rn_gw_catalog_versions(x->loop, x->request->method, x->fresh_ns);
+  if (v == NULL) {
+    x->awaited_ns = 0;
+    rn_gw_exchange_await_catalog(x);
+    return false;
+  }
+  for (uint32_t i = 0; i < v->count && out->data == NULL; i++) {
+    if (v->of[i]->typed.schema != x->schema && encode(v->of[i], json, out, why))
+      rn_gw_use_types(x, v->of[i]);
+  }
+  return true;
+}
+
 static bool convert(struct rn_gw_exchange *x, struct rn_http_bytes json) {
   struct rn_message m = { 0 };
   struct rpcnet_why why;
-  const bool fits = rn_typed_request(
-      &x->types->typed, json.len > 0 ? (const char *)json.data : NULL, json.len, &m, &why);
+  const bool waits = !encode(x->types, json, &m, &why) && x->state != RN_GW_STREAM &&
+                     !try_versions(x, json, &m, &why);
   rn_gw_buffer_clear(x->conn, &x->decoded);
-  if (!fits) {
+  if (waits)
+    return false;
+  if (m.data == NULL) {
     rn_gw_failf(x, RN_REASON_GATEWAY_BAD_JSON, 0, ": %s", why.text);
   } else if (m.len > x->loop->options->message_bytes) {
     rn_gw_fail_for_size(x, RN_GW_LIMIT_MESSAGE, "in the method's codec, a message of the request");
@@ -119,6 +143,8 @@ enum rn_gw_input rn_gw_input_peek(struct rn_gw_exchange *x, struct rn_http_bytes
   const uint8_t *data = rn_gw_buffer_data(&x->in);
   const size_t len = x->in.len, most = x->loop->options->message_bytes;
   if (x->form->protocol == RN_HTTP_UNARY) {
+    if (x->is_taken)
+      return RN_GW_INPUT_END;
     if (len > most || x->need > most)
       return too_large(x);
     if (!x->input_ended)
@@ -142,11 +168,4 @@ enum rn_gw_input rn_gw_input_peek(struct rn_gw_exchange *x, struct rn_http_bytes
   if (!x->input_ended)
     return RN_GW_INPUT_PART;
   return len == 0 ? RN_GW_INPUT_END : malformed(x, "the request ends within a message");
-}
-
-void rn_gw_input_next(struct rn_gw_exchange *x) {
-  rn_gw_buffer_drop(x->conn, &x->in, x->need);
-  rn_gw_buffer_clear(x->conn, &x->decoded);
-  x->is_decoded = false;
-  x->need = 0;
 }

@@ -55,12 +55,6 @@ bool rn_gw_upstream_add(struct rn_gw_loop *l, struct rpcnet_client *client) {
   return true;
 }
 
-bool rn_gw_upstream_is_connected(const struct rn_gw_loop *l) {
-  const struct rn_gw_upstream *u = RN_LIST_ENTRY(l->upstreams.next, struct rn_gw_upstream, node);
-  struct rpcnet_servers servers = { RPCNET_SIZE(servers) };
-  return rpcnet_client_servers(u->client, &servers) == RPCNET_OK && servers.server[0] != '\0';
-}
-
 static void upstream_free(struct rn_gw_upstream *u) {
   rpcnet_client_close(u->client);
   rn_list_remove(&u->node);

@@ -25,9 +25,6 @@ bool rn_gw_upstream_add(struct rn_gw_loop *l, struct rpcnet_client *client);
 void rn_gw_upstreams_drive(struct rn_gw_loop *l);
 void rn_gw_upstreams_close(struct rn_gw_loop *l);
 
-/* Whether the client for new calls has a connection. */
-bool rn_gw_upstream_is_connected(const struct rn_gw_loop *l);
-
 /* The client for a new call or stream. rn_gw_upstream_give follows when that has ended. */
 static inline struct rn_gw_upstream *rn_gw_upstream_take(struct rn_gw_loop *l) {
   struct rn_gw_upstream *u = RN_LIST_ENTRY(l->upstreams.next, struct rn_gw_upstream, node);

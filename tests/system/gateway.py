@@ -245,7 +245,7 @@ def health_follows_the_server(scene):
     with scene.own(allow=["none"]) as gateway, channel(gateway) as ch:
         until(lambda: ch.unary_unary(HEALTH)(b"") == ch.unary_unary(HEALTH)(b"\n\3t.T") == b"\x08\x01" and ready(gateway) == "ready\n200", PATIENCE_S, "it serves")
         same(failure(ch.unary_unary(HEALTH), b"\n\2t.").code(), Code.NOT_FOUND)
-        same(failure(ch.unary_stream("/grpc.health.v1.Health/Watch"), b"").code(), Code.UNIMPLEMENTED)
+        check(b"\x08\x01" in ch.unary_stream("/grpc.health.v1.Health/Watch")(b"", timeout=PATIENCE_S), "the watch has ended")
         same(post(gateway, HEALTH, b'{"service": "absent"}')[0], 404)
     with scene.own("--server-name", "another") as gateway, channel(gateway) as ch:
         same(ch.unary_unary(HEALTH)(b""), b"\x08\x02")
@@ -276,13 +276,14 @@ def a_new_gateway_waits_for_a_service_that_is_away(scene):
         scene.service.wait()
         if stops_node:
             same(scene.worker.stop(), 0)
-        until(lambda: post(scene.gateway, HEALTH, b'{"service": "t.T"}')[0] == 404, PATIENCE_S, "the service has gone")
+        gone = b"not_found" if stops_node else b"NOT_SERVING"
+        until(lambda gone=gone: gone in post(scene.gateway, HEALTH, b'{"service": "t.T"}')[2], PATIENCE_S, "the service has gone")
         with scene.own("--threads", "1") as gateway, channel(gateway) as ch, ThreadPoolExecutor() as pool:
             try:
                 items = ch.unary_stream("/t.T/Items")(order(count=2), timeout=PATIENCE_S)
                 typed = pool.submit(post, gateway, "/Kv/put", order(key="away", value="1"))
                 until(lambda gateway=gateway, typed=typed: gateway.metrics()["lists_total"] > 2 or typed.done(), PATIENCE_S, "the calls wait")
-                same(failure(ch.unary_unary(HEALTH), b"\n\3t.T").code(), Code.NOT_FOUND)
+                check(gone in post(gateway, HEALTH, b'{"service": "t.T"}')[2], "the service seems to be there")
             finally:
                 if stops_node:
                     scene.worker.start()
@@ -428,7 +429,8 @@ def the_manual_works(scene):
             Program(f"{scene.world.work}/kv.log", sys.executable, "-B", "-m", "kv_server"):
         gateway.awaits("serves at")
         until(lambda: "Kv.put" in run(f"{BUILD}/tools/rpcnet-call", "localhost", "--list"), PATIENCE_S, "the store attaches")
-        same([run("bash", "-c", f"{line} -s", env=env) for line in calls], ["olleh", '{"key":"a","value":"1","version":1}'])
+        entry = '{"key":"a","value":"1","version":1}'
+        same([run("bash", "-c", f"{line} -s", env=env) for line in calls], ["olleh", entry, f'data: {{"Ok":{entry}}}\n\nevent: end\ndata: {{}}\n\n'])
 
 
 sys.exit(run_cases([CASES]))

@@ -61,7 +61,7 @@ class Shop(Scene):
         run(sys.executable, "-m", "grpc_tools.protoc", f"-I{DEFINITION.parent}", f"--python_out={site}", f"--grpc_python_out={site}", DEFINITION, env=env)
         self.shop = self.enter_context(Program(f"{world.work}/shop.log", sys.executable, "-B", HERE / "gateways/shop_service.py",
                                                f"{self.worker.directory}/run/app.sock", env=env))
-        options, allow = ("--origin", ALLOWED), ("shop.v1.Shop.*", "grpc.reflection.*", "Kv.*")
+        options, allow = ("--origin", ALLOWED), ("shop.v1.Shop.*", "grpc.reflection.*", "Kv.*", "Talk.*")
         self.plain, self.secure = self.another(*options, allow=allow, port=9090), self.another(*options, allow=allow, tls=True)
         for gateway in self.plain, self.secure:
             until(lambda g=gateway: post(g, "/shop.v1.Shop/GetItem", asking_for("tea"), {"Content-Type": "application/proto"})[0] == 200,
@@ -181,6 +181,14 @@ def fetch_of_an_allowed_origin(scene):
         check("asked for cake" in scene.shop.log(), "the handler has not noted the call")
 
 
+def fetch_of_events(scene):
+    """a page reads server-sent events as they are made"""
+    talker = Program(f"{scene.world.work}/talker.log", sys.executable, "-B", HERE / "gateways/talker.py", f"{scene.worker.directory}/run/app.sock")
+    with talker, page_of(ALLOWED) as page:
+        until(lambda: post(scene.plain, "/Talk/listen", b"[]")[0] == 415, PATIENCE_S, "the gateway knows the stream")
+        same(page("events", f"http://{scene.plain.addr}", "é", ["two\n\nlines", "end"]), ["data: é", "data: two\ndata: \ndata: lines", "event: end\ndata: {}"])
+
+
 def fetch_of_another_origin(scene):
     """a page reaches no handler, with or without a preflight"""
     def refused():
@@ -202,7 +210,7 @@ def fetch_of_another_origin(scene):
 
 def main():
     need_tools = [grpcurl, buf_curl, the_manual_works]
-    chosen, passed = choose([*need_tools, grpc_go, curl, fetch_of_an_allowed_origin, fetch_of_another_origin]), []
+    chosen, passed = choose([*need_tools, grpc_go, curl, fetch_of_an_allowed_origin, fetch_of_events, fetch_of_another_origin]), []
     packages = other_packages(HERE / "servicers/requirements.txt")
     with World() as world, Shop(world, packages) as scene:
         os.environ.update(PATH=f"{TOOLS}/bin:{os.environ['PATH']}", BUF_CACHE_DIR=f"{world.work}/buf", no_proxy="*", NO_PROXY="*")

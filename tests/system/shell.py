@@ -240,6 +240,8 @@ def definitions(s):
     s.gives(s.apps, ["Liar.plain", "--definition", str(definition)], [[[[1, 2], "192.0.2.1"]]])
     greet = ["Greeting.greet", {"name": "Ada"}, "--definition"]
     s.gives(s.plugins, [*greet, "examples/greeting.rpc.rs", "--codec", "msgpack"], [{"message": "Hello, Ada!"}])
+    for node in s.plugins, s.apps:  # neither has bincode, so the request is converted again
+        s.gives(node, [*greet, "examples/greeting.rpc.rs"], [{"message": "Hello, Ada!"}])
     (s.work / "saved").write_text("\n".join(s.listed(s.apps, "--json")), encoding="utf-8")
     s.gives(s.apps, [*greet, str(s.work / "saved")], [{"message": "Hello, Ada!"}])
     s.refuses(s.apps, ["--json", "Kv.size", "--definition", "examples/kv.rpc.rs"], "the definition has no such method")

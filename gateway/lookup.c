@@ -1,0 +1,107 @@
+/* gateway/lookup.c: decides how an exchange calls its method. */
+#include "gateway/exchange.h"
+#include "gateway/upstream.h"
+#include "wire/describe.h"
+
+/* False: the request does not fit the method, and x has failed. */
+static bool fits(struct rn_gw_exchange *x, const struct rn_gw_found *m) {
+  const char *method = x->request->method;
+  const enum rn_http_protocol protocol = x->form->protocol;
+  if (m->types != NULL && x->form->codec == RN_HTTP_PROTO)
+    rn_gw_failf(x, RN_REASON_GATEWAY_CONTENT_TYPE, 415,
+                "%s is a typed method, which takes no protobuf: send JSON, or its %s as "
+                "application/octet-stream",
+                method, m->types->typed.wire->codec_name);
+  else if (protocol == RN_HTTP_UNARY && x->streams && !x->sends_events)
+    rn_gw_failf(x, RN_REASON_GATEWAY_CONTENT_TYPE, 415,
+                "%s is a streaming method: call it with gRPC, or as application/connect+json or "
+                "application/connect+proto, or send Accept: text/event-stream",
+                method);
+  else if (protocol == RN_HTTP_STREAM && m->unary && !m->streaming && m->listed)
+    rn_gw_failf(x, RN_REASON_GATEWAY_CONTENT_TYPE, 415,
+                "%s is a unary method: call it with gRPC, or as application/json or "
+                "application/proto",
+                method);
+  return x->state != RN_GW_OVER;
+}
+
+/* A call whose kind or types only its service can tell waits here, and not at the server. */
+static void await_service(struct rn_gw_exchange *x) {
+  x->away_ns = rn_gw_now(x->loop) + 1;
+  if (x->away_ns - x->since_ns < RN_GW_CONNECT_MS * RN_NS_PER_MS)
+    rn_gw_exchange_wake(x);
+  else
+    rn_gw_fail(x, RN_REASON_GATEWAY_SERVICE_AWAY);
+}
+
+static void choose_kind(struct rn_gw_exchange *x, const struct rn_gw_found *m) {
+  const bool only_streams = m->streaming && !m->unary;
+  x->sends_events = x->form->protocol == RN_HTTP_UNARY && x->request->wants_events && m->streaming;
+  x->streams = x->form->protocol == RN_HTTP_STREAM || x->sends_events || only_streams;
+  x->keeps = x->is_health || x->form->codec == RN_HTTP_JSON;
+  x->fresh_ns = x->since_ns - RN_GW_FRESH_NS;
+  if (fits(x, m))
+    x->state = x->streams && !x->is_health ? RN_GW_OPEN : RN_GW_GATHER;
+}
+
+static void choose_schema(struct rn_gw_exchange *x, const struct rn_gw_found *m) {
+  if (m->types != NULL)
+    rn_gw_use_types(x, m->types);
+  else if (x->form->codec == RN_HTTP_JSON && !m->typed)
+    x->schema = RN_SCHEMA_PLAIN;
+  else if (x->form->codec != RN_HTTP_BYTES)
+    x->schema = RN_SCHEMA_UNDESCRIBED;
+}
+
+void rn_gw_look_up_answer(struct rn_gw_exchange *x, const struct rpcnet_answer *a) {
+  const bool no_list_has_it = rn_describe_says_unknown(a->data, a->len) ||
+                              a->code == RPCNET_CODE_UNIMPLEMENTED ||
+                              a->code == RPCNET_CODE_PERMISSION_DENIED;
+  x->state = RN_GW_LOOK_UP;
+  x->has_asked = !rn_gw_says_away(a);
+  x->exists = !no_list_has_it;
+  if (a->status == RPCNET_ANSWER_UNREACHED)
+    rn_gw_failf(x, RN_REASON_GATEWAY_NO_SERVER, 0, "%.*s", (int)a->len, (const char *)a->data);
+  else if (no_list_has_it)
+    rn_gw_exchange_wake(x);
+  else
+    await_service(x);
+}
+
+/* A list may be old or partial, and has nothing of workers that have left. So it never proves that
+ * a method is absent. Plain bytes in one message need neither kind nor types. */
+static bool must_ask(const struct rn_gw_exchange *x) {
+  if ((x->is_known && !x->is_doubted) ||
+      (x->form->codec == RN_HTTP_BYTES && x->form->protocol == RN_HTTP_UNARY &&
+       !x->request->wants_events))
+    return false;
+  return !x->has_asked || (x->exists && x->loop->catalog.is_partial);
+}
+
+void rn_gw_look_up(struct rn_gw_exchange *x) {
+  const struct rn_gw_wish wish = { .method = x->request->method,
+                                   .since_ns = x->away_ns != 0 ? x->away_ns : x->since_ns,
+                                   .is_retry = x->away_ns != 0,
+                                   .types = x->form->codec != RN_HTTP_BYTES,
+                                   .is_json = x->form->codec == RN_HTTP_JSON };
+  struct rn_gw_found m = { .unary = strcmp(wish.method, RN_HTTP_HEALTH_METHOD) == 0,
+                           .streaming = strcmp(wish.method, RN_HTTP_WATCH_METHOD) == 0,
+                           .listed = true };
+  x->is_health = m.unary || m.streaming;
+  if (!x->is_health && !rn_gw_catalog_find(x->loop, &wish, &m)) {
+    rn_gw_exchange_await_catalog(x);
+    return;
+  }
+  x->is_doubted = m.doubted;
+  x->is_known = m.unary || m.streaming;
+  if (m.is_away) {
+    await_service(x);
+  } else if (m.trouble != NULL) {
+    rn_gw_failf(x, RN_REASON_GATEWAY_NO_SERVER, 0, "%s", m.trouble);
+  } else if (must_ask(x)) {
+    rn_gw_exchange_ask(x);
+  } else {
+    choose_schema(x, &m);
+    choose_kind(x, &m);
+  }
+}
