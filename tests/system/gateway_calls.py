@@ -46,7 +46,7 @@ def attach(scene, node, script, last_method, *words):
                                           f"{node.directory}/run/app.sock", *words))
     def serves():
         check(program.process.poll() is None, program.log())
-        return any(app["pid"] == program.process.pid and last_method in str(app) for app in json.loads(node.ctl("apps", "--json"))["apps"])
+        return any(app["pid"] == program.process.pid and last_method in str(app) for app in json.loads(node.ctl("apps", "--json"))["applications"])
 
     until(serves, PATIENCE_S, f"{script} attaches")
     return program
