@@ -38,9 +38,18 @@ bool apps_schema_fits(const struct attached *app, const struct app_call *c, uint
   return rn_schema_fits(wanted, *own);
 }
 
-void apps_schema_refuse(struct apps *a, const struct attached *app, struct app_call *c) {
+void apps_schema_divert(struct apps *a, const struct attached *app, struct app_call *c) {
   struct rn_call *rpc = c->rpc;
   const uint64_t own = c->method->schemas[app->idx];
+  uint64_t fitting = 0;
+  for (uint64_t left = c->method->desk.runners & ~app_bit(app); left != 0; left &= left - 1) {
+    const struct attached *other = &a->apps[__builtin_ctzll(left)];
+    fitting |= apps_schema_fits(other, c, rn_rpc_schema(rpc)) ? app_bit(other) : 0;
+  }
+  if (rn_admission_move(&a->admission, &c->entry, fitting)) {
+    apps_queue_give(a, c);
+    return;
+  }
   if (c->past > PAST_GIVEN) {
     apps_queue_refuse(a, c, RN_REASON_APP_LOST);
     return;

@@ -101,7 +101,7 @@ static __attribute__((noinline)) int say_with_context(struct apps *a, struct att
   struct rn_context x;
   rn_call_context(c->rpc, &x);
   if ((x.has & RN_HAS_OTHERS) != 0 && !apps_schema_fits(app, c, rn_schema_of_call(&x)))
-    return RN_ERR_PROTO; /* apps_queue_give_ready refuses it, where no caller still uses c */
+    return RN_ERR_PROTO; /* apps_queue_give_ready diverts it, where no caller still uses c */
   const size_t bytes = app->takes_context ? rn_attach_context_put(&x, &o.context, parts) : 0;
   parts[0] = (struct rn_ring_part){ &o, bytes > 0 ? sizeof(o) : sizeof(o.head) };
   return say_opening(a, app, c, &o, parts, bytes > sizeof(o.context) ? RN_ATTACH_CONTEXT_PARTS : 1,

@@ -360,5 +360,5 @@ void apps_room_came(struct rn_call *rpc);
 void apps_describe(struct rn_call *rpc, const uint8_t *name, size_t len);
 /* Whether c, which names the schema `wanted`, may run in this attachment (wire/schema.h). */
 bool apps_schema_fits(const struct attached *app, const struct app_call *c, uint64_t wanted);
-/* Refuses and frees c, after apps_schema_fits has said no. */
-void apps_schema_refuse(struct apps *a, const struct attached *app, struct app_call *c);
+/* After that has said no: gives c to a free attachment that fits, or else refuses and frees it. */
+void apps_schema_divert(struct apps *a, const struct attached *app, struct app_call *c);

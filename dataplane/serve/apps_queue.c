@@ -63,7 +63,7 @@ uint32_t apps_queue_give_ready(struct apps *a, struct attached *app) {
     rn_list_remove(&c->node);
     const int err = apps_give(a, app, c);
     if (err == RN_ERR_PROTO) {
-      apps_schema_refuse(a, app, c);
+      apps_schema_divert(a, app, c);
     } else if (err != RN_OK) {
       rn_list_push_front(&app->ready, &c->node);
       break;

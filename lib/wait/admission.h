@@ -160,6 +160,8 @@ void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e);
 void rn_admission_failed(struct rn_admission *a, const struct rn_entry *e); /* by its handler */
 /* The handler has finished, but the call is still open. Gives back its places. */
 void rn_admission_vacate(struct rn_admission *a, struct rn_entry *e);
+/* Moves a PLACED call that has not begun to one of these runners. False: none has a free slot. */
+bool rn_admission_move(struct rn_admission *a, struct rn_entry *e, uint64_t runners);
 /* Gives back all that e has, in any state. It is NEW then. */
 void rn_admission_leave(struct rn_admission *a, struct rn_entry *e);
 

@@ -209,6 +209,20 @@ void admission_give(struct rn_admission *a, struct rn_entry *e) {
     rn_queue_end_turn(&e->desk->queue, &e->w);
 }
 
+bool rn_admission_move(struct rn_admission *a, struct rn_entry *e, uint64_t runners) {
+  struct rn_entry there = { .desk = e->desk };
+  const uint64_t open = a->open;
+  a->open &= runners;
+  const uint32_t runner = least_busy(a, e->desk, e->w.since_ns);
+  a->open = open;
+  if (runner == RN_RUNNERS || !take_places(a, &there, runner, is_shared(a, e->desk)))
+    return false;
+  admission_give(a, e);
+  e->group = there.group;
+  e->has_place = there.has_place;
+  return seat(a, e, runner);
+}
+
 /* ---- waiting ---- */
 
 /* Wants only the first thing that is lacking at each runner. Otherwise a place would be kept free

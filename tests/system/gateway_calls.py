@@ -38,12 +38,14 @@ DEFINITION = """#[derive(Serialize, Deserialize)] pub struct Order { %s }
     async fn pay(&self, request: Order) -> Result<Receipt, String>;
     async fn pay_each(&self, request: Pin<Box<dyn Stream<Item = Order> + Send>>) -> Result<Pin<Box<dyn Stream<Item = Receipt> + Send>>, String>;
 }"""
-numbers = itertools.count(1)
+numbers, attached = itertools.count(1), []
 
 
 def attach(scene, node, script, last_method, *words):
     program = scene.enter_context(Program(f"{scene.world.work}/{script}{next(numbers)}.log", sys.executable, "-B", HERE / f"gateways/{script}.py",
                                           f"{node.directory}/run/app.sock", *words))
+    attached.append(program)
+
     def serves():
         check(program.process.poll() is None, program.log())
         return any(app["pid"] == program.process.pid and last_method in str(app) for app in json.loads(node.ctl("apps", "--json"))["applications"])
@@ -123,6 +125,7 @@ def calls_wait_across_a_redeployment(scene):
             until(lambda: scene.worker.total("queue", "waiting") >= 2, PATIENCE_S, "calls wait")
             service = bank(scene, scene.worker, version, "Queued")
             same({call.result() for call in calls}, {version})
+        check(near.metrics()["schema_retries_total"] + far.metrics()["schema_retries_total"] > 0, "no retry is counted")
     stop(service)
 
 
@@ -131,8 +134,11 @@ def two_versions_on_one_node(scene):
     services = [bank(scene, scene.worker, version, "Twin") for version in ("first", "request")]
     await_listed(scene, "Twin.pay_each")
     with scene.own("--threads", "1") as gateway, ThreadPoolExecutor(8) as pool:
-        until(lambda: set(pool.map(lambda call: call(gateway, "Twin"), [pay, pay_each] * 30)) == {"first", "request"}, PATIENCE_S, "both versions get calls")
-        check(gateway.metrics()["schema_retries_total"] > 0, "no retry is counted")
+        list(pool.map(lambda call: call(gateway, "Twin"), [pay, pay_each] * 20))
+        for version in "first", "request":
+            saved = Path(scene.world.work, "saved")
+            saved.write_text(run(f"{BUILD}/tools/rpcnet-gen/rpcnet-gen", "--describe", "--input", saved.with_name(version) / "Twin.rpc.rs"), encoding="utf-8")
+            same(pay_from_shell(scene.worker, "Twin", "--definition", saved), version)
         # Only one version has this field.
         for memo in "a", "b", "c" * 300_000:
             same({pay(gateway, "Twin", memo=memo), pay_each(gateway, "Twin", memo=memo), pay_from_shell(scene.director, "Twin", memo=memo)}, {"request"})
@@ -254,6 +260,7 @@ def events_of_other_methods(scene):
 @case
 def health_is_that_of_all_workers(scene):
     """It ends the scene's service, so it comes last."""
+    stop(*(program for program in attached if program.process.poll() is None))
     node = add_worker(scene, "second")
     talker = attach(scene, node, "talker", "Health.Check")
     await_listed(scene, "Talk.listen", "grpc.health.v1.Health.Check")
