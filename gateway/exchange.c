@@ -474,6 +474,12 @@ static void send_items(struct rn_gw_exchange *x) {
 }
 
 static void take_items(struct rn_gw_exchange *x) {
+  struct rpcnet_answer *head =
+      x->state == RN_GW_STREAM && !x->responded ? rpcnet_stream_metadata(x->stream, 0) : NULL;
+  if (head != NULL) {
+    rn_gw_answer_head(x, head);
+    rpcnet_answer_free(head);
+  }
   for (uint32_t i = 0; x->state == RN_GW_STREAM && x->out.len < OUT_BYTES; i++) {
     struct rpcnet_answer *a = i < ITEMS_IN_TURN ? rpcnet_stream_next(x->stream, 0) : NULL;
     if (i == ITEMS_IN_TURN)
