@@ -47,6 +47,9 @@ fuzz_targets = {
   'director_list': wire_dep,
   'worker_list': wire_dep,
 }
+if with_attach
+  fuzz_targets += {'attach': attach_readers_dep}
+endif
 fuzz_more = {
   'app': files('quic_model.c'),
   'description': files('../../tools/call/show.c', '../../tools/call/terminal.c'),

@@ -43,6 +43,7 @@ if not has_tools() and shutil.which("micromamba") and not {"-h", "--help"} & set
 enter(stage="--clients")
 from browser import Browser  # noqa: E402
 from cases import choose, report  # noqa: E402
+from go_shop import build_with_shop  # noqa: E402
 from python_site import Program, other_packages  # noqa: E402
 from scene import Scene, envelope, messages, order, post, same  # noqa: E402
 
@@ -121,13 +122,7 @@ def the_manual_works(scene):
 
 def grpc_go(scene):
     """a generated client gets a result, an error and a stream"""
-    home = ROOT / "build/clients/go"
-    (source := home / "src/shop").mkdir(parents=True, exist_ok=True)
-    run("protoc", f"-I{DEFINITION.parent}", *(f"--{plugin}_out=paths=source_relative,M{DEFINITION.name}=./shop:{source}" for plugin in ("go", "go-grpc")), DEFINITION)
-    # Debian's sources of grpc-go are no module. Without optimisation they compile in less time.
-    run("go", "build", "-gcflags=all=-N -l -dwarf=false", "-o", home / "shop_client", HERE / "gateways/shop_client.go",
-        env={**os.environ, "GO111MODULE": "off", "GOPATH": f"{home}:/usr/share/gocode", "GOCACHE": f"{home}/cache", "CGO_ENABLED": "0"})
-    same(output(home / "shop_client", scene.secure.addr, scene.secure.ca).decode().splitlines(),
+    same(output(build_with_shop(HERE / "gateways/shop_client.go"), scene.secure.addr, scene.secure.ca).decode().splitlines(),
          ["got tea 250", "NotFound we have no crème", *(f"listed {item['name']} {item['cents']}" for item in ITEMS)])
 
 
