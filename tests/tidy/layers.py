@@ -32,7 +32,7 @@ EDGES = {
     "sdk/app": {"lib/util", "lib/wire", "lib/codec", "lib/ring", "lib/attach", "lib/sys", "include"},
     "sdk/testing": {"lib/util", "lib/wire", "lib/ring", "lib/attach", "lib/sys", "sdk/app", "sdk/client", "include"},
     "tools": LIB | {"lib/codec", "sdk/client", "sdk/app", "cluster", "cluster/balance", "control", "dataplane", "include"},
-    "gateway": LIB | {"lib/codec", "control", "dataplane", "tools", "include"},
+    "gateway": LIB | {"lib/codec", "control", "dataplane", "include"},
     "attach": {"lib/util", "lib/wire", "lib/http", "lib/attach", "lib/config", "lib/sys", "include"},
     "sdk/python": {"include", "lib/codec"},
     "examples": {"include"},
@@ -133,6 +133,7 @@ HEADER_EXCEPTIONS = {
     ("lib/quic/crypto/imb.c", "threads.h"): "call_once: the table of functions for this CPU is the same for all threads",
     ("lib/codec/typed_client.c", "rpcnet/client.h"): "generated code calls through the public interface; the archive links neither library",
     ("lib/codec/typed_client.c", "rpcnet/generated.h"): "the same",
+    ("lib/codec/typed.h", "rpcnet/client.h"): "it reads the structure of an answer, and calls nothing",
     ("lib/codec/typed_server.c", "rpcnet/service.h"): "the same",
     ("lib/codec/typed_server.c", "rpcnet/generated.h"): "the same",
 }
@@ -145,6 +146,8 @@ CALL_EXCEPTIONS = {
     ("lib/codec/debug_read.c", "free"): "a decoded value that is not returned, a block of block.c",
     ("lib/codec/description.c", "calloc"): "the types of a description, whose size only its text tells; rpcnet-call and Python load them, no lcore",
     ("lib/codec/description.c", "free"): "the same",
+    ("lib/codec/typed.c", "malloc"): "a converted message, for the gateway and rpcnet-call; no lcore",
+    ("lib/codec/typed.c", "free"): "the same",
     ("lib/codec/typed_server.c", "free"): "the encoded answer, a block of block.c",
 }
 
