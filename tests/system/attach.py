@@ -186,25 +186,29 @@ def aged(s):
 
 
 def never_accepted(s):
-    """a call behind a GOAWAY goes to the next connection, or to another worker if there is none"""
+    """a call behind a GOAWAY goes to the next connection, or else to a successor or another worker"""
     def stop(request):
-        server.close()
-        request.raw(goaway(request.id - 2))
+        held.append(request.id)
+        if len(held) == 2:
+            server.close()
+            request.raw(goaway(max(min(held) - 2, 0)))
 
     server, relay = s.rogue(echo, "--silence-timeout=1h", streams=1)
     s.reach("director")
     server.act = lambda request: request.raw(goaway(max(request.id - 2, 0))) if request.connection < request.body[5] else echo(request)
     same([call.result() for call in [s.call("Job", b"\1", "director") for _ in range(8)]], [b"\1"] * 8)
     same((list(s.stream("Chat", [b"\2", b"more"], "director")), "detached" in relay.log()), ([b"\2", b"more"], False))
+    server.streams = 100
     server.act = lambda request: echo(request) if request.connection > 2 else request.h2.reset_stream(request.id, 7)
     same((s.call("Job", b"refused", "director").result(), "it refuses streams" in relay.log()), (b"refused", True))
-    server.act = stop
-    call, chat = s.call("Job", b"moved", "director"), s.stream("Chat", [b"1", b"2"], "director")
-    relay.awaits("Connection refused")
-    other, _ = s.rogue(echo, worker=1)
-    same((call.result(), list(chat)), (b"moved", [b"1", b"2"]))
-    until(lambda: other.events["RemoteSettingsChanged"] > 1, PATIENCE_S, "the quiet connection is probed")
-    same(other.events["PingReceived"], 0)
+    for way, worker in ("direct", 0), ("director", 0), ("director", 1):
+        server.act, held = stop, []
+        call, chat = s.call("Job", b"moved", way), s.stream("Chat", [b"1", b"2"], way)
+        relay.awaits("Connection refused")
+        server, relay = s.rogue(echo, worker=worker)
+        same((call.result(), list(chat)), (b"moved", [b"1", b"2"]))
+    until(lambda: server.events["RemoteSettingsChanged"] > 1, PATIENCE_S, "the quiet connection is probed")
+    same(server.events["PingReceived"], 0)
 
 
 def garbage(s):
