@@ -35,7 +35,7 @@ static uint32_t least_of(const struct rn_limit *l) {
  * the next one late. The limit then steps back at once, and tries that number again only seldom. */
 static void follow_long(struct rn_limit *l, uint32_t among, uint64_t took_ns) {
   const uint32_t at = among * RN_LIMIT_ONE;
-  /* The lcore with the lowest limit tries first: one with a high limit may lack calls to fill it. */
+  /* The lcore with the lowest limit tries first: the others may lack calls to fill theirs. */
   const uint32_t trial = l->elsewhere > among ? 2 * STEP : STEP / 8;
   if (!l->is_alone && took_ns < l->base_ns) /* the base has included waits behind other lcores */
     l->base_ns -= (l->base_ns - took_ns) / 4;

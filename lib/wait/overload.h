@@ -6,7 +6,7 @@
 /* All zeros at first. */
 struct rn_overload {
   uint64_t job_ns, job_spread_ns; /* moving averages of how long a call holds its place */
-  uint64_t quick_ns;              /* about the shortest recent job */
+  uint64_t quick_ns, slow_ns;     /* about the shortest and the longest recent job */
   uint64_t patience_ns; /* the age at which most callers without a named deadline give up */
   uint32_t votes;       /* for that age, less those for other ages */
 };
@@ -33,6 +33,7 @@ static inline void rn_overload_answered(struct rn_overload *o, uint64_t took_ns)
   o->job_spread_ns = (63 * o->job_spread_ns + off_ns) / 64;
   o->job_ns = (15 * o->job_ns + took_ns) / 16;
   o->quick_ns = took_ns < o->quick_ns ? took_ns : (255 * o->quick_ns + took_ns) / 256;
+  o->slow_ns = took_ns > o->slow_ns ? took_ns : (255 * o->slow_ns + took_ns) / 256;
 }
 
 /* A call has ended without an answer. placed_ns: when it got its place; now_ns if it never did.

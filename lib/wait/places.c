@@ -3,7 +3,7 @@
 
 #include "util/layout.h"
 
-/* A mark is a time. Its lowest bytes hold a limit, its lcore, and further bits of the method's hash. */
+/* A mark is a time. Its low bytes hold a limit, its lcore, and more bits of the method's hash. */
 #define MARKS    64u
 #define MARK_TAG UINT64_C(0x7fe000)
 

@@ -6,8 +6,8 @@
  *
  *   HELD <-- its caller has stalled --> IN_TURN -- it lacks time --> PASSED
  *
- * A caller's turn lasts until the next slot is given away. Callers that come meanwhile go before its
- * next call, so on one slot they wait for only one job of a batch.
+ * A caller's turn lasts until the next slot is given away. Callers that come meanwhile go before
+ * its next call, so on one slot they wait for only one job of a batch.
  *
  * The queue itself ends a call for two reasons. RN_SHED: its deadline is at hand, and other calls
  * have got slots meanwhile. RN_QUEUE_FULL: it is the newest call of the largest caller, and a
@@ -53,9 +53,8 @@ struct rn_queue {
   struct rn_list *visited; /* in `entries` */
   uint64_t served_ns;      /* when a call last got a slot */
   struct rn_caller served; /* whose call that was. The owner may set this too */
-  uint64_t
-      moved_ns; /* the same time, or a later one at which its owner saw another queue get one */
-  uint64_t looked_ns; /* at all held calls */
+  uint64_t moved_ns;       /* the same time, or when its owner last saw another queue get one */
+  uint64_t looked_ns;      /* at all held calls */
 };
 
 /* The counters that both sides keep: lib/schema/metrics/queue.def. */

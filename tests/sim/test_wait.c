@@ -10,7 +10,7 @@
 
 static const char usage[] =
     "usage: test_wait [--scenario NAME] [--seed N | --seeds COUNT]\n"
-    "Scenarios: ideal, goodput, surge, batch, short, calm, hits, spared, troubles.\n"
+    "Scenarios: ideal, goodput, tail, surge, batch, short, calm, hits, spared, troubles.\n"
     "One seed prints all its figures.\n"
     "example: test_wait --scenario goodput --seed 1\n";
 
@@ -22,7 +22,7 @@ __attribute__((format(printf, 3, 4))) static void judge(const struct plan *p, bo
   static const char *const services[] = {
     "group", "threads", "both", "undeclared", "plain", "mixed"
   };
-  static const char *const jobs[] = { "fixed", "uniform", "exponential", "tenth long" };
+  static const char *const jobs[] = { "fixed", "uniform", "exponential", "tenth long", "few long" };
   va_list args;
   failures += !ok;
   if (ok && !prints_all)
@@ -140,7 +140,7 @@ static void play_goodput(struct plan p) {
     p.phases[1] = (struct phase){ .lasts_ns = (learns_slowly ? 12 : 3) * SECOND, .load = loads[i] };
     /* Long jobs need a larger sample. */
     p.phases[2] =
-        (struct phase){ .lasts_ns = (p.jobs == JOBS_TENTH_LONG || is_sparse ? 16 : 8) * SECOND,
+        (struct phase){ .lasts_ns = (p.jobs >= JOBS_TENTH_LONG || is_sparse ? 16 : 8) * SECOND,
                         .load = loads[i] };
     const struct outcome o = world_run(&p);
     percent[i] = 100 * o.of[2].goodput;
@@ -150,6 +150,21 @@ static void play_goodput(struct plan p) {
   judge(&p, percent[0] >= least && percent[1] >= least && percent[2] >= least,
         "%.0f, %.0f and %.0f %%, refusals after %" PRIu64 " ms", percent[0], percent[1], percent[2],
         refusal_ns / MS);
+}
+
+/* A twentieth of the jobs are nearly half of the work. They take 250 ms. */
+static void tail(struct plan p) {
+  p.jobs = JOBS_FEW_LONG;
+  p.job_ns = 28 * MS;
+  for (uint32_t i = 0; i < 16; i++) {
+    p.directors = i % 2;
+    p.workers = p.directors > 0 ? 4 : 1;
+    p.places = 4 / p.workers;
+    p.director_lcores = p.worker_lcores = 1 + i / 2 % 2;
+    p.clients = i / 4 % 2 == 0 ? 2 : 32;
+    p.deadline_ns = i < 8 ? SECOND : 500 * MS;
+    play_goodput(p);
+  }
 }
 
 static void play_surge(struct plan p) {
@@ -338,11 +353,11 @@ int main(int argc, char **argv) {
     const char *name;
     void (*play)(struct plan p);
     uint32_t seeds;
-  } scenarios[] = { { "ideal", ideal, 3 },         { "short", short_jobs, 3 },
-                    { "goodput", goodput, 6 },     { "surge", surge, 6 },
-                    { "batch", batch, 3 },         { "calm", calm, 30 },
-                    { "hits", hits, 4 },           { "spared", spared, 40 },
-                    { "troubles", troubles, 1500 } };
+  } scenarios[] = { { "ideal", ideal, 3 },     { "short", short_jobs, 3 },
+                    { "goodput", goodput, 6 }, { "surge", surge, 6 },
+                    { "batch", batch, 3 },     { "calm", calm, 30 },
+                    { "hits", hits, 4 },       { "spared", spared, 40 },
+                    { "tail", tail, 4 },       { "troubles", troubles, 1500 } };
   uint32_t played = 0;
   struct seeds asked;
   if (!seeds_asked_for(argc, argv, usage, 0, &asked))

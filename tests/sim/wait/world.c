@@ -223,7 +223,8 @@ static double job_size(void) {
   const double sizes[] = { [JOBS_FIXED] = 1,
                            [JOBS_UNIFORM] = 0.5 + u,
                            [JOBS_EXPONENTIAL] = -log(1 - u),
-                           [JOBS_TENTH_LONG] = u < 0.1 ? 5.5 : 0.5 };
+                           [JOBS_TENTH_LONG] = u < 0.1 ? 5.5 : 0.5,
+                           [JOBS_FEW_LONG] = (1 + 4 * (u < 0.2) + 20 * (u < 0.05)) / 2.8 };
   return sizes[world.plan.jobs];
 }
 

@@ -36,6 +36,7 @@ enum jobs {
   JOBS_UNIFORM, /* half to one and a half of the mean */
   JOBS_EXPONENTIAL,
   JOBS_TENTH_LONG, /* a tenth take eleven times as long as the others */
+  JOBS_FEW_LONG,   /* 15 % take 5 times as long as most, and 5 % take 25 times as long */
 };
 
 struct phase {
