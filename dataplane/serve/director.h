@@ -65,8 +65,9 @@ const struct rn_config_route *rn_director_cfg(const struct rn_director *d, uint3
 struct rn_bal *rn_director_bal(struct rn_director *d, uint32_t place);
 /* Copies the tags of the message WORKER_AWAY. False: it is corrupt. */
 bool rn_director_read_away(const struct rn_msg *m, struct rn_tags *out);
-/* As rn_departures_gone_ns, for the workers of a route. A director that has just started cannot know
- * what was served before. So for director.grace, an empty route has lost its workers at the start. */
+/* As rn_departures_gone_ns, for the workers of a route. A director that has just started cannot
+ * know what was served before. So for director.grace, an empty route has lost its workers at the
+ * start. */
 uint64_t rn_director_gone_ns(const struct rn_director *d, uint32_t place, const char *method,
                              size_t len);
 /* Divides the route's max_in_flight among the clients' connections. */

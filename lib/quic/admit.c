@@ -220,7 +220,8 @@ static bool is_last_place(const struct rn_share *s) {
 
 /* Finds a connection of the prefix `from` that can be ended to make room for another client. Best
  * is a connection without streams that opened none since its last check. Failing that, if in_use is
- * true, any other will do, if possible one without a new call, and a proxy's only if the prefix has no other. NULL: no checked connection fits. */
+ * true, any other will do, if possible one without a new call, and a proxy's only if the prefix has
+ * no other. NULL: no checked connection fits. */
 static struct rn_quic_conn *find_conn_to_end(struct rn_quic *q, uint32_t from, bool in_use) {
   struct rn_quic_conn *found = NULL;
   int found_worth = 0;

@@ -8,8 +8,9 @@
  *                       <---    a WORKER or a GONE for each change
  *
  * COMPLETE may go on with the last departure of such a worker: its age in milliseconds as a u32,
- * and the tags that it had. So a new client can wait for a worker that restarts. COMPLETE comes again
- * while that worker drains. A new director that has seen no worker names its start, without tags. */
+ * and the tags that it had. So a new client can wait for a worker that restarts. COMPLETE comes
+ * again while that worker drains. A new director that has seen no worker names its start, without
+ * tags. */
 #pragma once
 #include <stdint.h>
 
