@@ -50,7 +50,7 @@ class Scene(ExitStack):
         install(self.work)
         routes = [{"method": f"{service}.*", "tags": {"role": role}} for service, role in (("Kv", "apps"), ("Zoo", "plugins"), ("Gone", "none"), ("Many", "apps"))]
         tls = {"ca": f"{world.certs}/node.crt"}
-        self.director = world.add("director", tls=tls, cluster={"enabled": True, **tls}, director={"enabled": True, "routes": routes},
+        self.director = world.add("director", tls=tls, cluster={"enabled": True, **tls}, director={"enabled": True, "routes": routes, "grace": "10ms"},
                                   rpc={"access": [{"method": "Kv.put", "clients": ["dns:localhost"]}]})
         member = {"enabled": True, **tls, "seeds": [self.director.addr]}
         allowed = ["Kv.get", "Kv.put", "Kv.scan", "Greeting.*", "Liar.*", "Many.*"]  # no pattern has the describer of Kv
