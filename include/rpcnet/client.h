@@ -327,6 +327,10 @@ struct rpcnet_origin {
   size_t names_len;
 };
 
+/* The room for a call's metadata, hash key, trace state and the names of its origin, together.
+ * Metadata of RPCNET_METADATA_BYTES always fits. */
+#define RPCNET_CONTEXT_BYTES 8064
+
 /* Options for one call or stream. A field that is 0 or NULL has its default. All of it is copied.
  * If an option is wrong, the answer is RPCNET_ANSWER_MISUSE, and its text names the option. */
 struct rpcnet_call_options {
@@ -336,7 +340,7 @@ struct rpcnet_call_options {
    * shortens it. Default: the parent's time; else 30,000 for a call, and no limit for a stream */
   uint32_t timeout_ms;
 
-  /* Entries for the handler. They may take RPCNET_METADATA_BYTES; with more, the answer is
+  /* Entries for the handler. They may take RPCNET_CONTEXT_BYTES; with more, the answer is
    * RPCNET_ANSWER_TOOBIG. */
   const struct rpcnet_metadata *metadata;
   size_t metadata_count;
@@ -371,7 +375,17 @@ struct rpcnet_call_options {
   /* For a program that converts messages by a description: the hash of that description. A worker
    * whose method has other types refuses the call. See docs/reference/describe.md. Default: none */
   uint64_t schema;
+
+  /* For a proxy that limits its memory. It is asked, again and again, while a response or item of
+   * over twice `stream_bytes` arrives. If it returns 0, the rest waits at the server until
+   * rpcnet_client_readmit. It gets the `user` of the call or stream, and about the whole length. It
+   * must call no function of this library. Such a stream's `ready` is also called when a large item
+   * has been sent. Default: all may come */
+  int (*admit)(void *user, size_t bytes);
 };
+
+/* Makes the client ask each `admit` again that has returned 0, when it is next driven. */
+void rpcnet_client_readmit(struct rpcnet_client *cl);
 
 /* rpcnet_client_call with options, which may be NULL. */
 struct rpcnet_answer *rpcnet_client_call_with(struct rpcnet_client *cl, const char *method,

@@ -66,6 +66,7 @@ int rn_rpc_client_init(void *mem, const struct rn_rpc_client_limits *lim, size_t
   rn_share_init(memset(base + l.windows, 0, rn_share_footprint(1)), &windows, &share);
   rn_credit_pool_init(&v->windows, share, wheel, NULL);
   rn_list_init(&v->line);
+  rn_list_init(&v->held);
   rn_slab_init(base + l.calls, sizeof(struct rn_rpc_client_call), lim->calls, &v->calls);
   rn_buddy_init(base + l.bodies, l.region, BODY_BLOCK_BYTES, &v->bodies);
   *out = v;
@@ -84,8 +85,12 @@ void rn_rpc_client_call_free(struct rn_rpc_client_call *c) {
   rn_rpc_client_free_body(c);
   if (c->booked != 0)
     rn_rpc_client_unbook(c);
-  if (c->streaming)
-    rn_credit_return(&v->windows, &c->credit);
+  if (c->streaming || c->is_held) {
+    if (c->is_held)
+      rn_list_remove(&c->node);
+    if (c->streaming)
+      rn_credit_return(&v->windows, &c->credit);
+  }
   rn_slab_give(v->calls, c);
 }
 

@@ -148,6 +148,13 @@ void rn_rpc_client_nudge(struct rn_rpc_client_call *call);
  * of the call. */
 void rn_rpc_client_resume(struct rn_rpc_client_call *call);
 
+/* Says whether the rest of an answer or item of this length may come. It must not end a call. */
+typedef bool rn_rpc_gate(void *user, size_t bytes);
+/* From now on, an answer or item above the first window gets credit only while the gate agrees. */
+void rn_rpc_client_gate(struct rn_rpc_client_call *call, rn_rpc_gate *gate);
+/* Asks the gates again that have refused. */
+void rn_rpc_client_ask_gates(struct rn_rpc_client *v);
+
 /* Cancels the call: sends FIN and STOP_SENDING(0), as a published client does. A streaming call
  * that has not sent its end marker is reset instead, because a server takes FIN for that marker.
  * Calls done with RN_ERR_CANCEL before it returns. */

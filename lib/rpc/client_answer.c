@@ -70,9 +70,21 @@ static void book(struct rn_rpc_client_call *c) {
   c->owed = 0;
 }
 
+/* Sets c->is_held, and returns it. */
+static __attribute__((noinline)) bool ask_gate(struct rn_rpc_client_call *c) {
+  const bool holds = !c->over && !c->paused && c->s != NULL &&
+                     c->need > rn_quic_stream_window(c->s).first && !c->gate(c->user, c->need);
+  if (holds && !c->is_held)
+    rn_list_push_back(&c->v->held, &c->node);
+  else if (!holds && c->is_held)
+    rn_list_remove(&c->node);
+  c->is_held = holds;
+  return holds;
+}
+
 /* c has a part of a unary answer. */
 static void await_memory(struct rn_rpc_client_call *c) {
-  if (c->need <= RN_QUIC_FIRST_WINDOW || c->booked != 0)
+  if (c->need <= RN_QUIC_FIRST_WINDOW || c->booked != 0 || (c->has_gate && ask_gate(c)))
     return;
   c->booked = rn_double_to(1, c->need);
   c->in_line = !rn_list_empty(&c->v->line) || !may_book(c->v, c->booked);
@@ -128,6 +140,32 @@ static void credit_items(struct rn_rpc_client_call *c, size_t n) {
   rn_quic_stream_consume_own(c->s, n);
 }
 
+/* ---- gates ---- */
+
+static void pass_gate(struct rn_rpc_client_call *c) {
+  if (!c->streaming) {
+    await_memory(c);
+  } else if (!ask_gate(c) && !c->paused && c->owed > 0) {
+    const size_t owed = c->owed;
+    c->owed = 0;
+    credit_items(c, owed);
+  }
+}
+
+void rn_rpc_client_gate(struct rn_rpc_client_call *call, rn_rpc_gate *gate) {
+  call->has_gate = true;
+  call->gate = gate;
+}
+
+void rn_rpc_client_ask_gates(struct rn_rpc_client *v) {
+  for (struct rn_list *n = v->held.next, *next; n != &v->held; n = next) {
+    struct rn_rpc_client_call *c = RN_LIST_ENTRY(n, struct rn_rpc_client_call, node);
+    next = n->next;
+    if (!c->over && c->s != NULL)
+      pass_gate(c);
+  }
+}
+
 /* ---- reading ---- */
 
 /* Has the rest of the answer or item decrypted to its place. */
@@ -161,7 +199,11 @@ size_t rn_rpc_client_window(const struct rn_rpc_client_call *call) {
 }
 
 static void tell_coming(struct rn_rpc_client_call *c) {
-  const size_t bytes = !c->paused && c->need > RN_QUIC_FIRST_WINDOW ? c->need : 0;
+  size_t bytes = !c->paused && c->need > RN_QUIC_FIRST_WINDOW ? c->need : 0;
+  if (c->has_gate && !c->over && c->s != NULL) {
+    pass_gate(c);
+    bytes = rn_least(bytes, rn_rpc_client_window(c)); /* the gate's owner counts the rest */
+  }
   if (bytes == c->coming_bytes || c->over || c->coming == NULL)
     return;
   c->coming_bytes = bytes;
@@ -433,7 +475,7 @@ void rn_rpc_client_resume(struct rn_rpc_client_call *call) {
     drop_front(c, used);
   if (!c->over && c->s != NULL) {
     /* Bytes that are still kept get no credit, unless they are the start of one incomplete item. */
-    const size_t kept = c->paused ? rn_least(rest, c->owed) : 0;
+    const size_t kept = c->paused || (c->has_gate && ask_gate(c)) ? rn_least(rest, c->owed) : 0;
     const size_t taken = c->owed - kept;
     c->owed = kept;
     credit_items(c, taken);
@@ -454,7 +496,7 @@ void rn_rpc_client_stream_data(void *owner, struct rn_quic_stream *s, const uint
     return;
   }
   rn_quic_stream_consume_conn(s, len); /* other calls do not have to wait for this one */
-  if (c->paused || c->in_line) {
+  if (c->paused || c->in_line || c->is_held) {
     c->owed += len;
     if (c->streaming)
       book_window(c, c->credit.bytes);

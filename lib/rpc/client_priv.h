@@ -29,10 +29,12 @@ struct rn_rpc_client_call {
   bool streaming : 1;
   bool ended : 1; /* our end marker is queued */
   bool paused : 1;
-  bool busy : 1;       /* stream_data is working on it, and frees it */
-  bool over : 1;       /* done was called */
-  bool is_paid : 1;    /* rn_rpc_client_paid_by */
-  bool in_line : 1;    /* its answer waits for memory, and gets little credit */
+  bool busy : 1;    /* stream_data is working on it, and frees it */
+  bool over : 1;    /* done was called */
+  bool is_paid : 1; /* rn_rpc_client_paid_by */
+  bool in_line : 1; /* its answer waits for memory, and gets little credit */
+  bool has_gate : 1;
+  bool is_held : 1;    /* its gate has refused, so it gets no credit */
   bool blocks : 1;     /* the connection has the ALPN name rpcnet/1 */
   bool sends_bare : 1; /* its context has BARE_ITEMS */
   bool reads_bare : 1; /* so has the first block of the answer */
@@ -47,7 +49,8 @@ struct rn_rpc_client_call {
   void *user;
   uint64_t timeout_ns;
   struct rn_timer timer;
-  struct rn_list node; /* in_line: in rn_rpc_client.line */
+  struct rn_list node; /* in_line: in rn_rpc_client.line. is_held: in its `held` */
+  rn_rpc_gate *gate;
   /* streaming: its window, and the bytes that have got credit again, modulo 2^32 */
   struct rn_tuning tuning;
   uint32_t taken;
@@ -68,6 +71,7 @@ struct rn_rpc_client {
   struct rn_credit_pool windows; /* an eighth of body_bytes: a pause has to keep a whole window */
   uint64_t window_limit;
   const struct rn_quic_conn *payer; /* NULL: none */
+  struct rn_list held;
 };
 
 /* User pointer of streams whose call is over. */

@@ -134,11 +134,14 @@ bool rn_calls_take(struct rpcnet_client *cl) {
   rn_list_init(&started);
   rn_list_init(&cancelled);
   pthread_mutex_lock(&cl->lock);
-  cl->news = false;
+  const bool readmits = cl->readmits;
+  cl->news = cl->readmits = false;
   rn_list_append(&started, &cl->started);
   const bool any_cancelled = !rn_list_empty(&cl->cancelled);
   rn_list_append(&cancelled, &cl->cancelled);
   pthread_mutex_unlock(&cl->lock);
+  if (readmits && cl->io != NULL)
+    rn_rpc_client_ask_gates(rn_client_rpc(cl->io));
   take_started(&started);
   while (any_cancelled) {
     /* The lock is for rpcnet_client_cancel, which looks at these nodes. */
@@ -154,6 +157,11 @@ bool rn_calls_take(struct rpcnet_client *cl) {
   return true;
 }
 
+static bool gate(void *user, size_t bytes) {
+  const struct rn_client_call *c = user;
+  return c->job.terms->admit(c->user, bytes) != 0;
+}
+
 static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
   struct rn_client_call *c = RN_LIST_ENTRY(job, struct rn_client_call, job);
   const struct rn_quic_loan params = { c->params, c->len, on_params_released, c };
@@ -166,6 +174,8 @@ static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
   if (rn_rpc_client_call_with(rn_client_rpc(job->cl->io), conn, c->method, &context, &params, 0,
                               on_rpc_done, c, &job->rpc) != RN_OK)
     return false;
+  if (job->terms != NULL && job->terms->admit != NULL)
+    rn_rpc_client_gate(job->rpc, gate);
   rn_job_sent(job, conn);
   return true;
 }

@@ -105,6 +105,7 @@ struct rpcnet_client {
   bool orphan;            /* closed by its driver: the last thread inside frees it */
   bool parted;            /* the client is being freed, except the parts that its streams need */
   bool bare;              /* only these parts are left: closing the last stream frees them */
+  bool readmits;          /* rpcnet_client_readmit was called */
   _Atomic bool news;      /* started, cancelled or stream_news has entries; read without the lock */
   _Atomic bool closing;   /* read without the lock */
 

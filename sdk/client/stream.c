@@ -266,11 +266,25 @@ static void keep(struct rpcnet_stream *s, struct piece *p) {
     (void)stop_keeping(s);
 }
 
+static bool has_gate(const struct rpcnet_stream *s) {
+  return s->job.terms != NULL && s->job.terms->admit != NULL;
+}
+
+/* The lock keeps rpcnet_stream_close from returning meanwhile. */
+static bool gate(void *user, size_t bytes) {
+  const struct rpcnet_stream *s = user;
+  pthread_mutex_lock(&s->job.cl->lock);
+  const bool admits = !s->closed && s->job.terms->admit(s->user, bytes) != 0;
+  pthread_mutex_unlock(&s->job.cl->lock);
+  return admits;
+}
+
 /* The first item of `out` was sent. */
 static void take_sent(struct rpcnet_stream *s) {
   const bool keeps = s->replay != REPLAY_SPENT;
   pthread_mutex_lock(&s->job.cl->lock);
   struct piece *sent = queue_get(&s->out);
+  const bool frees_much = sent->a.len > keep_bytes(s) && has_gate(s);
   if (keeps)
     keep(s, sent);
   const bool room = s->out.bytes <= keep_bytes(s) / 2, wanted = room && s->input == INPUT_BLOCKED;
@@ -281,7 +295,7 @@ static void take_sent(struct rpcnet_stream *s) {
   pthread_mutex_unlock(&s->job.cl->lock);
   if (!keeps)
     free(sent);
-  if (wanted)
+  if (wanted || frees_much)
     tell(s);
 }
 
@@ -417,6 +431,8 @@ static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
   if (rn_rpc_client_stream_with(rn_client_rpc(s->job.cl->io), conn, s->method, &context, 0, &events,
                                 s, &job->rpc) != RN_OK)
     return false;
+  if (has_gate(s))
+    rn_rpc_client_gate(job->rpc, gate);
   rn_job_sent(job, conn);
   flush(s);
   return true;

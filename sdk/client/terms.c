@@ -55,6 +55,7 @@ static struct rn_terms *terms_alloc(size_t bytes) {
   t->context = (struct rn_context){ 0 };
   t->is_cancelled = NULL;
   t->job = NULL;
+  t->admit = NULL;
   t->has_parents_time = false;
   return t;
 }
@@ -64,11 +65,11 @@ static size_t metadata_room(const struct rpcnet_call_options *o) {
   size_t bytes = 0;
   for (size_t i = 0; o->metadata != NULL && i < o->metadata_count; i++) {
     const struct rpcnet_metadata *m = &o->metadata[i];
-    if (m->len >= RPCNET_METADATA_BYTES || bytes >= RPCNET_METADATA_BYTES)
-      return RPCNET_METADATA_BYTES;
+    if (m->len >= RPCNET_CONTEXT_BYTES || bytes >= RPCNET_CONTEXT_BYTES)
+      return RPCNET_CONTEXT_BYTES;
     bytes += 4 + (m->key != NULL ? strlen(m->key) : 0) + m->len;
   }
-  return bytes < RPCNET_METADATA_BYTES ? bytes : RPCNET_METADATA_BYTES;
+  return bytes < RPCNET_CONTEXT_BYTES ? bytes : RPCNET_CONTEXT_BYTES;
 }
 
 static void put_metadata(struct rn_terms *t, const struct rpcnet_call_options *o, size_t room) {
@@ -89,7 +90,7 @@ static void put_metadata(struct rn_terms *t, const struct rpcnet_call_options *o
              i);
     else if (err != RN_OK)
       refuse(t, RPCNET_ANSWER_TOOBIG, "the option metadata takes more than %d bytes",
-             RPCNET_METADATA_BYTES);
+             RPCNET_CONTEXT_BYTES);
   }
   t->context.fields = (struct rn_fields){ t->bytes, len };
   t->context.has |= len > 0 ? RN_HAS(METADATA) : 0;
@@ -156,6 +157,18 @@ static void put_origin(struct rn_terms *t, const struct rpcnet_origin *from, cha
   t->context.caller_names_bytes = (uint16_t)len;
 }
 
+/* The rest of a block is for the fields of fixed size. */
+static void check_size(struct rn_terms *t) {
+  const struct rn_context *x = &t->context;
+  if (x->fields.len + x->hash_key_bytes + x->trace_state_bytes + x->caller_names_bytes <=
+      RPCNET_CONTEXT_BYTES)
+    return;
+  refuse(t, RPCNET_ANSWER_TOOBIG,
+         "the options metadata, hash_key, trace_state and origin take more than %d bytes",
+         RPCNET_CONTEXT_BYTES);
+  t->context = (struct rn_context){ 0 };
+}
+
 /* Shortens *span_ns to the parent's time. */
 static void put_parent(struct rn_terms *t, const struct rpcnet_parent *p, uint64_t *span_ns) {
   const uint64_t left_ns = p->left_ns != NULL ? p->left_ns(p->call) : UINT64_MAX;
@@ -194,7 +207,7 @@ bool rn_terms_new(const struct rn_options *options, struct rn_terms **out, uint6
   if (o->parent != NULL && o->parent->size < sizeof(*o->parent))
     return terms_wrong("the option parent has to come from rpcnet_call_parent", out);
   if (o->metadata_count == 0 && o->hash_key_len == 0 && o->trace == NULL && o->parent == NULL &&
-      o->origin == NULL && o->caller_key == 0 && o->schema == 0)
+      o->origin == NULL && o->caller_key == 0 && o->schema == 0 && o->admit == NULL)
     return true;
   const char *state = trace_state_of(o);
   const size_t room = metadata_room(o) + RN_SCHEMA_FIELD_BYTES;
@@ -213,6 +226,8 @@ bool rn_terms_new(const struct rn_options *options, struct rn_terms **out, uint6
   put_trace(t, o, state, (char *)t->bytes + room + key_bytes, state_room);
   if (o->origin != NULL)
     put_origin(t, o->origin, (char *)t->bytes + room + key_bytes + state_room);
+  check_size(t);
+  t->admit = o->admit;
   if (o->parent != NULL)
     put_parent(t, o->parent, span_ns);
   *out = t;

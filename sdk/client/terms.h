@@ -20,7 +20,8 @@ struct rn_terms {
   /* Why the job must not begin; "": it may. wrong_status: enum rpcnet_answer_status. */
   char wrong[RN_TERMS_WRONG_BYTES];
   int32_t wrong_status;
-  struct rn_context context; /* points into bytes */
+  struct rn_context context;              /* points into bytes */
+  int (*admit)(void *user, size_t bytes); /* may be NULL */
 
   const struct rpcnet_call *parent;
   bool has_parents_time;

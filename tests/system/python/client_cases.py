@@ -59,7 +59,7 @@ def mistakes(scene):
             (TypeError, "str or bytes", lambda: call("same", metadata={"a": 1})),
             (TypeError, "parent", lambda: call("same", parent=3)),
             (rpcnet.InvalidArgument, "metadata", lambda: call("same", metadata={"Not Valid": "x"})),
-            (rpcnet.ResourceExhausted, "metadata", lambda: call("same", metadata={"a": bytes(7000)})),
+            (rpcnet.ResourceExhausted, "metadata", lambda: call("same", metadata={"a": bytes(8100)})),
             (rpcnet.DeadlineExceeded, "not made", lambda: call("same", timeout=0)),
             (rpcnet.InvalidArgument, "one of cubic, newreno, bbr", lambda: rpcnet.Client(congestion="reno")),
             (rpcnet.InvalidArgument, "missing.crt", lambda: rpcnet.Client(ca=scene.work / "missing.crt")),

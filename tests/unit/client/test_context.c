@@ -136,8 +136,10 @@ static void the_largest_options_fit_and_span_packets(void **state) {
   assert_int_equal(a->metadata[0].len, large.len);
   assert_memory_equal(a->metadata[0].value, value, large.len);
   expect(a, RPCNET_ANSWER_OK, 1, "sss, key kkk");
-  large.len++;
-  expect_code(ask(f, o), RPCNET_ANSWER_TOOBIG, RPCNET_CODE_RESOURCE_EXHAUSTED, 0, "6144 bytes");
+  static const char more[RPCNET_CONTEXT_BYTES];
+  large.value = more;
+  large.len = sizeof(more) - sizeof(key) - RPCNET_TRACE_STATE_BYTES - 4;
+  expect_code(ask(f, o), RPCNET_ANSWER_TOOBIG, RPCNET_CODE_RESOURCE_EXHAUSTED, 0, "8064 bytes");
 }
 
 static void a_wrong_option_is_named_and_nothing_is_sent(void **state) {
