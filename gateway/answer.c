@@ -136,11 +136,20 @@ void rn_gw_fail_for_memory(struct rn_gw_exchange *x) {
   rn_gw_exchange_wake(x);
 }
 
-void rn_gw_fail_for_size(struct rn_gw_exchange *x, enum rn_gw_metric limit, const char *what) {
+static void fail_above(struct rn_gw_exchange *x, enum rn_gw_metric limit, const char *what,
+                       uint64_t most_bytes) {
   rn_gw_count(x->loop, limit);
   rn_gw_failf(x, RN_REASON_GATEWAY_SIZE, 0,
               "%s has more than %" PRIu64 " bytes: see the gateway's --max-message", what,
-              x->loop->options->message_bytes);
+              most_bytes);
+}
+
+void rn_gw_fail_for_size(struct rn_gw_exchange *x, enum rn_gw_metric limit, const char *what) {
+  fail_above(x, limit, what, x->loop->options->message_bytes);
+}
+
+static void fail_for_large_response(struct rn_gw_exchange *x) {
+  fail_above(x, RN_GW_LIMIT_MESSAGE, "a message of the answer", x->loop->options->response_bytes);
 }
 
 void rn_gw_answer_page(struct rn_gw_exchange *x, uint16_t status, struct rn_http_bytes headers,
@@ -170,8 +179,8 @@ static bool put_event(struct rn_gw_exchange *x, const void *data, size_t len) {
 /* False: x has failed. */
 static bool put_message(struct rn_gw_exchange *x, const void *data, size_t len) {
   const size_t head = x->form->protocol != RN_HTTP_UNARY ? RN_HTTP_ENVELOPE_BYTES : 0;
-  if (len > x->loop->options->message_bytes) {
-    rn_gw_fail_for_size(x, RN_GW_LIMIT_MESSAGE, "a message of the answer");
+  if (len > x->loop->options->response_bytes) {
+    fail_for_large_response(x);
     return false;
   }
   if (x->sends_events)
@@ -237,7 +246,7 @@ void rn_gw_answer_end(struct rn_gw_exchange *x, const struct rpcnet_answer *from
     const struct rn_http_answer a = answer_for(x, from);
     finish(x, &a);
   } else if (from->status == RPCNET_ANSWER_TOOBIG) {
-    rn_gw_fail_for_size(x, RN_GW_LIMIT_MESSAGE, "a message of the answer");
+    fail_for_large_response(x);
   } else {
     if (x->types != NULL)
       (void)rn_typed_error(&x->types->typed, from, &typed);

@@ -58,6 +58,7 @@ void rn_gw_buffer_drop(struct rn_gw_conn *c, struct rn_gw_buffer *b, size_t len)
   b->len -= len;
   if (b->len > 0)
     return;
+  c->loop->budget.has_news |= b->cap >= RN_GW_LARGE_BYTES;
   free(b->block);
   rn_gw_conn_refund(c, b->cap);
   *b = (struct rn_gw_buffer){ 0 };

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "cert/names.h"
@@ -22,7 +23,9 @@
 #define TLS_BYTES   (16u << 10)  /* about what OpenSSL keeps for a connection */
 #define UNSENT_MOST (1u << 20)   /* only a client that floods us with requests of TLS gets there */
 #define LINGER_NS   (2 * RN_NS_PER_S)
-#define GRACE_NS    (2 * RN_NS_PER_S) /* for requests that cross the start of a drain */
+#define PROBE_NS    (50 * RN_NS_PER_MS) /* doubles each time */
+#define PROBES      8u                  /* h1.c has no more bytes to spare */
+#define GRACE_NS    (2 * RN_NS_PER_S)   /* for requests that cross the start of a drain */
 #define LOOK_NS     (RN_GW_SILENCE_S * RN_NS_PER_S / 6) /* between two looks for silence */
 
 void rn_gw_conn_doom(struct rn_gw_conn *c) {
@@ -116,8 +119,9 @@ bool rn_gw_conn_has_room(struct rn_gw_conn *c) {
 }
 
 static void watch(struct rn_gw_conn *c) {
-  const uint32_t events =
-      EPOLLRDHUP | (!c->paused || c->lingers ? EPOLLIN : 0) | (c->unsent.len > 0 ? EPOLLOUT : 0);
+  const uint32_t events = EPOLLERR | (!c->hung_up ? EPOLLRDHUP : 0) |
+                          ((!c->paused || c->finishing) && !c->at_eof ? EPOLLIN : 0) |
+                          (c->unsent.len > 0 ? EPOLLOUT : 0);
   struct epoll_event wanted = { .events = events, .data.ptr = &c->watch };
   if (events != c->events && !c->doomed &&
       epoll_ctl(c->loop->epoll, c->events != 0 ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, c->fd, &wanted) !=
@@ -130,6 +134,7 @@ static void watch(struct rn_gw_conn *c) {
  * the last answer. */
 static void linger(struct rn_gw_conn *c) {
   c->lingers = true;
+  c->used_ns = rn_gw_now(c->loop);
   (void)shutdown(c->fd, SHUT_WR);
   rn_wheel_set(&c->loop->wheel, &c->timer, rn_gw_now(c->loop) + LINGER_NS);
 }
@@ -149,9 +154,26 @@ void rn_gw_conn_write(struct rn_gw_conn *c) {
   }
   push_wire(c);
   l->writer = NULL;
-  if (c->finishing && !c->lingers && c->unsent.len == 0)
+  if (c->finishing && c->at_eof && c->unsent.len == 0)
+    rn_gw_conn_doom(c);
+  else if (c->finishing && !c->lingers && c->unsent.len == 0)
     linger(c);
   watch(c);
+}
+
+const char *rn_gw_conn_date(struct rn_gw_conn *c, const char *headers, size_t len) {
+  struct rn_gw_loop *l = c->loop;
+  const time_t now_s = time(NULL);
+  struct tm tm;
+  for (const char *at = headers; at < headers + len; at += strlen(at) + 1) {
+    if (strcmp(at, "date") == 0)
+      return NULL;
+    at += strlen(at) + 1;
+  }
+  if (now_s != l->date_s && gmtime_r(&now_s, &tm) != NULL)
+    (void)strftime(l->date, sizeof(l->date), "%a, %d %b %Y %H:%M:%S GMT", &tm);
+  l->date_s = now_s;
+  return l->date;
 }
 
 /* ---- TLS ---- */
@@ -240,6 +262,30 @@ static void on_tls_failed(struct rn_gw_conn *c) {
 
 /* ---- reading ---- */
 
+/* A client that only ends its request looks like one that has left, until it is sent a byte. */
+static void on_probe_timer(struct rn_timer *t) {
+  struct rn_gw_conn *c = RN_LIST_ENTRY(t, struct rn_gw_conn, probe_timer);
+  c->is_probed = true;
+  rn_gw_conn_wake(c);
+  if (++c->probes < PROBES)
+    rn_wheel_set(&c->loop->wheel, t, rn_gw_now(c->loop) + (PROBE_NS << c->probes));
+}
+
+static void on_hang_up(struct rn_gw_conn *c) {
+  if (!c->hung_up)
+    rn_wheel_set(&c->loop->wheel, &c->probe_timer, rn_gw_now(c->loop) + PROBE_NS);
+  c->hung_up = true;
+}
+
+/* A FIN or close_notify. The protocol decides what is still sent. */
+static void on_eof(struct rn_gw_conn *c) {
+  on_hang_up(c);
+  c->at_eof = true;
+  if (c->protocol == NULL && c->shook && !c->finishing && SSL_shutdown(c->ssl) < 0)
+    ERR_clear_error();
+  c->finishing |= c->protocol == NULL;
+}
+
 static void take_plain(struct rn_gw_conn *c, const uint8_t *data, size_t len) {
   for (; c->protocol == NULL && len > 0; len--) {
     c->first[c->first_len++] = *data++;
@@ -264,7 +310,7 @@ static void take_records(struct rn_gw_conn *c, size_t len) {
   struct rn_gw_loop *l = c->loop;
   l->unread = l->read;
   l->unread_len = len;
-  while (l->unread_len > 0 && !c->doomed && !c->finishing) {
+  while (l->unread_len > 0 && !c->doomed && !c->finishing && !c->at_eof) {
     const int got = SSL_read(c->ssl, l->plain, sizeof(l->plain));
     const int error = got > 0 ? SSL_ERROR_NONE : SSL_get_error(c->ssl, got);
     if (!c->shook && SSL_is_init_finished(c->ssl))
@@ -272,7 +318,7 @@ static void take_records(struct rn_gw_conn *c, size_t len) {
     if (got > 0 && !c->doomed)
       take_plain(c, l->plain, (size_t)got);
     else if (error == SSL_ERROR_ZERO_RETURN)
-      rn_gw_conn_doom(c);
+      on_eof(c);
     else if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ)
       on_tls_failed(c);
   }
@@ -284,13 +330,19 @@ static void on_event(struct rn_gw_watch *w, uint32_t events) {
   rn_gw_conn_wake(c);
   if (c->doomed || events == EPOLLOUT)
     return;
-  /* If it is paused, its client has closed it: what is left to read does not matter. */
-  const ssize_t got =
-      (events & EPOLLIN) != 0 ? recv(c->fd, c->loop->read, sizeof(c->loop->read), 0) : 0;
+  if ((events & EPOLLIN) == 0) {
+    if ((events & (EPOLLERR | EPOLLHUP)) != 0)
+      rn_gw_conn_doom(c);
+    else
+      on_hang_up(c);
+    return;
+  }
+  const ssize_t got = recv(c->fd, c->loop->read, sizeof(c->loop->read), 0);
   if (got < 0)
     on_socket_error(c);
   else if (got == 0)
-    rn_gw_conn_doom(c);
+    on_eof(c);
+  c->is_moving |= c->finishing && got > 0 && c->protocol != NULL;
   if (got <= 0 || c->finishing)
     return;
   c->received += (size_t)got;
@@ -321,9 +373,10 @@ bool rn_gw_conn_knows_host(struct rn_gw_conn *c, const char *host) {
 static void on_timer(struct rn_timer *t) {
   struct rn_gw_conn *c = RN_LIST_ENTRY(t, struct rn_gw_conn, timer);
   const uint64_t now_ns = rn_gw_now(c->loop);
-  if (c->lingers && now_ns < c->used_ns + c->loop->options->read_ns &&
-      rn_gw_tcp_delivery(c->fd) == RN_GW_PENDING)
-    rn_wheel_set(&c->loop->wheel, t, now_ns + LINGER_NS);
+  const bool has_moved = c->is_moving;
+  c->is_moving = c->lingers && rn_gw_tcp_delivery(c->fd) == RN_GW_PENDING;
+  if ((has_moved || c->is_moving) && now_ns < c->used_ns + c->loop->options->read_ns)
+    rn_wheel_set(&c->loop->wheel, t, now_ns + RN_GW_HEAD_NS);
   else if (c->finishing)
     rn_gw_conn_doom(c);
   else if (!rn_wheel_excuse(&c->loop->wheel, t, RN_GW_HEAD_NS))
@@ -398,6 +451,8 @@ bool rn_gw_conn_open(struct rn_gw_loop *l, const struct rn_gw_order *o, uint32_t
   memcpy(c->origin.address, o->peer.ip, sizeof(c->origin.address));
   rn_list_init(&c->work_node);
   rn_list_init(&c->exchanges);
+  rn_list_init(&c->crowd_node);
+  rn_timer_init(&c->probe_timer, on_probe_timer);
   rn_timer_init(&c->timer, on_timer);
   rn_timer_init(&c->drain_timer, on_grace_over);
   rn_timer_init(&c->silence_timer, on_silence_timer);
@@ -424,7 +479,9 @@ void rn_gw_conn_free(struct rn_gw_conn *c) {
   rn_gw_buffer_clear(c, &c->unsent);
   rn_gw_conn_refund(c, own_bytes(c));
   RN_ASSERT(l->memory->held[c->slot] == 0 && l->calls->held[c->slot] == 0 &&
-            c->admitted_bytes == 0);
+            c->admitted_bytes == 0 && c->reserved_bytes == 0);
+  rn_gw_crowd_leave(c);
+  rn_wheel_cancel(&l->wheel, &c->probe_timer);
   rn_wheel_cancel(&l->wheel, &c->timer);
   rn_wheel_cancel(&l->wheel, &c->drain_timer);
   rn_wheel_cancel(&l->wheel, &c->silence_timer);

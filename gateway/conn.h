@@ -10,7 +10,7 @@
 
 #define RN_GW_CONN_BYTES (32u << 10)        /* about what an idle connection takes in all */
 #define RN_GW_HEAD_NS    (10 * RN_NS_PER_S) /* for the handshake, and for a request's headers */
-#define RN_GW_WINDOW     (256u << 10)       /* of a request, beyond what its call has taken */
+#define RN_GW_WINDOW     (256u << 10)       /* the first one of a request */
 
 struct rn_gw_exchange;
 
@@ -31,12 +31,16 @@ struct rn_gw_protocol {
   void (*respond)(struct rn_gw_exchange *x, uint16_t status, const char *headers, size_t len);
   /* x->out or x->ended has changed. */
   void (*resume)(struct rn_gw_exchange *x);
-  /* The client may send len more bytes. need: the length of the message that it is sending. */
+  /* The client may send len more bytes. need: the length of the message that it is sending, if
+   * there is memory for all of it. With len 0, it only gets "100 Continue". */
   void (*credit)(struct rn_gw_exchange *x, size_t len, size_t need);
   /* Gives up an answer that has begun. Frees x, now or with the connection. */
   void (*reset)(struct rn_gw_exchange *x, enum rpcnet_code code);
 };
 extern const struct rn_gw_protocol rn_gw_h1, rn_gw_h2;
+
+/* h2.c: tells the client that c->more_streams has changed. */
+void rn_gw_h2_offer_streams(struct rn_gw_conn *c);
 
 struct rn_gw_conn {
   struct rn_gw_watch watch;
@@ -50,11 +54,15 @@ struct rn_gw_conn {
   const struct rn_gw_protocol *protocol; /* NULL: not known yet */
   void *session;                         /* of the protocol */
   struct rn_gw_buffer unsent;
-  struct rn_timer timer, drain_timer, silence_timer;
+  struct rn_timer timer, drain_timer, silence_timer, probe_timer;
   uint64_t used_ns;                       /* when it opened, or its last call ended */
   uint64_t received;                      /* bytes */
   uint64_t inflated_ns;                   /* when its messages so far are paid for: input.c */
   uint64_t admitted_bytes, admitted_turn; /* uploads.h */
+  uint64_t reserved_bytes;                /* budget.h */
+  struct rn_list crowd_node;              /* crowd.h */
+  uint32_t more_streams;                  /* that it is offered beyond the first ones */
+  bool awaits_settings;                   /* it has not acknowledged that offer yet */
   struct rpcnet_origin origin;
   struct rn_identity *identity; /* of its certificate; NULL: it has none */
   bool monitors;                /* it came to --http */
@@ -62,7 +70,12 @@ struct rn_gw_conn {
   bool paused;    /* the protocol wants no input now */
   bool finishing; /* it ends when all is sent */
   bool lingers;   /* all is sent */
-  bool doomed;    /* it is freed at the end of the turn */
+  bool is_moving; /* bytes were on their way at the last look, so it lingers on */
+  bool hung_up;   /* the client has closed its side, or both */
+  bool at_eof;    /* the same, and all input is read */
+  bool is_probed; /* the protocol should send a byte: a client that has left answers with RST */
+  uint8_t probes;
+  bool doomed; /* it is freed at the end of the turn */
   uint8_t first_len, first[4];
   char host[64]; /* the last Host that was found to be ours */
 };
@@ -91,6 +104,9 @@ static inline void rn_gw_conn_wake(struct rn_gw_conn *c) {
 /* Only within `output`. */
 bool rn_gw_conn_has_room(struct rn_gw_conn *c);
 void rn_gw_conn_put(struct rn_gw_conn *c, const void *data, size_t len);
+
+/* The value for Date; NULL if this list (http/response.h) has that header. */
+const char *rn_gw_conn_date(struct rn_gw_conn *c, const char *headers, size_t len);
 
 /* The headers of a request have begun to come, or have ended. */
 void rn_gw_conn_await_head(struct rn_gw_conn *c, bool awaits);

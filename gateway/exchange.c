@@ -13,7 +13,7 @@
 #define SEND_RATE     10000u /* bytes a second that a connection has to bring while we wait */
 #define LATER_NS      (100 * RN_NS_PER_MS) /* librpcnet reports a deadline first, if it can */
 #define DAY_MS        86400000u
-#define ENTRIES_MOST  (RPCNET_METADATA_BYTES / 4)
+#define ENTRIES_MOST  (RPCNET_CONTEXT_BYTES / 4)
 
 static void on_timer(struct rn_timer *t);
 
@@ -100,6 +100,7 @@ void rn_gw_exchange_stop(struct rn_gw_exchange *x) {
   }
   (void)lend(x, 0);
   rn_gw_upload_release(x, 0);
+  rn_gw_budget_leave(x);
   rn_gw_exchange_commit(x);
   rn_gw_buffer_clear(x->conn, &x->in);
   rn_gw_buffer_clear(x->conn, &x->decoded);
@@ -156,7 +157,7 @@ void rn_gw_exchange_input(struct rn_gw_exchange *x, const uint8_t *data, size_t 
   if (x->state == RN_GW_OVER || x->input_lost || len == 0)
     return;
   x->owed += len;
-  const bool has_one_window = x->state != RN_GW_STREAM && x->admitted_bytes == 0;
+  const bool has_one_window = rn_gw_budget_input_bytes(x) == 0;
   const size_t whole = has_one_window && x->need > RN_GW_WINDOW ? RN_GW_WINDOW : x->need;
   uint8_t *to = !x->is_deaf ? rn_gw_buffer_room(x->conn, &x->in, len, whole) : NULL;
   if (to != NULL) {
@@ -237,7 +238,7 @@ static void await_input(struct rn_gw_exchange *x, bool is_owed) {
   if (is_owed)
     time_sender(x);
   if (!x->input_ended)
-    x->conn->protocol->credit(x, x->owed, x->need);
+    x->conn->protocol->credit(x, x->owed, rn_gw_budget_input_bytes(x));
   x->owed = 0;
 }
 
@@ -264,7 +265,7 @@ struct context {
   struct rpcnet_call_options options;
   union {
     struct rpcnet_metadata first;
-    char bytes[ENTRIES_MOST * sizeof(struct rpcnet_metadata) + RPCNET_METADATA_BYTES];
+    char bytes[ENTRIES_MOST * sizeof(struct rpcnet_metadata) + RPCNET_CONTEXT_BYTES];
   } entries;
 };
 
@@ -291,6 +292,7 @@ static bool fill_context(struct rn_gw_exchange *x, uint64_t otherwise_ns, struct
     /* A node believes only a proxy that has a certificate. Any origin marks us as a proxy. */
     .origin = x->loop->options->client.cert != NULL ? &x->conn->origin : &anonymous,
     .schema = x->schema,
+    .admit = rn_gw_budget_admit,
   };
   if (o->hash_key_len == 0 && x->retry.hash_key != 0) {
     o->hash_key = &x->retry.hash_key;
@@ -437,6 +439,7 @@ static void open_stream(struct rn_gw_exchange *x) {
 
 static void stop_sending(struct rn_gw_exchange *x) {
   x->is_deaf = true;
+  rn_gw_budget_sent(x);
   x->awaited_ns = x->need = 0;
   rn_gw_buffer_clear(x->conn, &x->in);
   rn_gw_buffer_clear(x->conn, &x->decoded);
@@ -457,6 +460,7 @@ static void send_items(struct rn_gw_exchange *x) {
     x->upstream->is_due = true;
     if (result == RPCNET_OK) {
       rn_gw_retry_keep(x);
+      rn_gw_budget_sent(x);
     } else if (result == RPCNET_CLOSED) {
       stop_sending(x);
     } else {
@@ -468,6 +472,8 @@ static void send_items(struct rn_gw_exchange *x) {
     x->upstream->is_due = true;
     (void)rpcnet_stream_end(x->stream);
     stop_sending(x);
+  } else if (found == RN_GW_INPUT_PART && rn_gw_budget_holds_input(x)) {
+    x->awaited_ns = 0;
   } else if (found != RN_GW_INPUT_NONE && (x->owed > 0 || x->in.len > 0 || !x->responded)) {
     await_input(x, x->in.len > 0);
   }
@@ -487,6 +493,7 @@ static void take_items(struct rn_gw_exchange *x) {
     if (a == NULL)
       return;
     if (a->status == RPCNET_ANSWER_OK && a->failed_item == 0) {
+      rn_gw_budget_took(x, a->len);
       rn_gw_answer_item(x, a);
     } else if (!rn_gw_retry_begin(x, a)) {
       note_end(x, a);
@@ -551,7 +558,7 @@ static void judge(struct rn_gw_exchange *x) {
   const struct rn_http_refusal *why =
       rn_http_request_judge(r, &x->loop->options->policy, rn_gw_conn_knows_host(x->conn, r->host),
                             x->conn->protocol == &rn_gw_h2);
-  x->form = r->form;
+  x->form = r->form != NULL ? memcpy(&x->own_form, r->form, sizeof(x->own_form)) : NULL;
   x->origin = r->allowed_origin;
   if (x->refusal != NULL || why != NULL)
     rn_gw_refuse(x, x->refusal != NULL ? x->refusal : why);

@@ -13,6 +13,7 @@
 #include "http/message.h"
 #include "http/response.h"
 #include "gateway/conn.h"
+#include "gateway/flow.h"
 #include "wire/reason.h"
 #include "wire/schema.h"
 
@@ -45,6 +46,7 @@ struct rn_gw_exchange {
   size_t request_bytes;
   const struct rn_http_refusal *refusal;
   const struct rn_http_form *form;
+  struct rn_http_form own_form; /* a copy that outlasts the request */
   const char *origin;
   char *method; /* from then on */
   struct rn_gw_types *types;
@@ -74,6 +76,7 @@ struct rn_gw_exchange {
   size_t need; /* the length of the message that is coming, with its envelope; 0: not known */
   uint64_t awaited_ns, awaited_from;   /* when that began, and conn->received then; 0: none is */
   size_t wanted_bytes, admitted_bytes; /* uploads.h */
+  struct rn_gw_flow flow;
 
   struct rn_gw_upstream *upstream;
   uint64_t call;

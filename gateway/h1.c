@@ -3,10 +3,12 @@
 #include <llhttp.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "gateway/exchange.h"
 
 #define CHUNK_BYTES (64u << 10)
+#define VERSION     "HTTP/1.1 "
 
 struct h1 {
   llhttp_t parser;
@@ -20,6 +22,8 @@ struct h1 {
   bool asks_to_go_on;       /* Expect: 100-continue */
   bool is_old, is_head;     /* HTTP/1.0; the verb HEAD */
   bool keeps, chunked;      /* of the response */
+  bool is_absolute;         /* the target names the host */
+  uint8_t probed;           /* bytes of VERSION that were sent ahead of `head` */
   bool grace_is_over;
 };
 
@@ -64,12 +68,28 @@ static const char *line_of(const struct h1 *h) {
   return h->line.len > 0 ? (const char *)rn_gw_buffer_data(&h->line) : "";
 }
 
+/* In the absolute form, the target's host replaces Host: RFC 9112 section 3.2.2. */
+static void take_target(struct h1 *h, const char *path, size_t len) {
+  const char *end = path + len, *host = NULL;
+  if (len > 7 && strncasecmp(path, "http://", 7) == 0)
+    host = path + 7;
+  else if (len > 8 && strncasecmp(path, "https://", 8) == 0)
+    host = path + 8;
+  h->is_absolute = host != NULL;
+  if (host != NULL) {
+    for (path = host; path < end && *path != '/' && *path != '?';)
+      path++;
+    rn_http_request_header(h->x->request, ":authority", 10, host, (size_t)(path - host));
+  }
+  rn_http_request_header(h->x->request, ":path", 5, path, (size_t)(end - path));
+}
+
 static int on_url_complete(llhttp_t *p) {
   struct h1 *h = h1_of(p->data);
   const char *verb = llhttp_method_name(llhttp_get_method(p));
   h->is_head = llhttp_get_method(p) == HTTP_HEAD;
   rn_http_request_header(h->x->request, ":method", 7, verb, strlen(verb));
-  rn_http_request_header(h->x->request, ":path", 5, line_of(h), h->line.len);
+  take_target(h, line_of(h), h->line.len);
   rn_gw_buffer_clear(p->data, &h->line);
   return 0;
 }
@@ -88,9 +108,9 @@ static int on_value_complete(llhttp_t *p) {
   const char *name = line_of(h);
   if (!h->in_head)
     return 0;
-  h->asks_to_go_on |= h->name_bytes == 6 && memcmp(name, "expect", 6) == 0;
-  rn_http_request_header(h->x->request, name, h->name_bytes, name + h->name_bytes,
-                         h->line.len - h->name_bytes);
+  if (!h->is_absolute || h->name_bytes != 4 || memcmp(name, "host", 4) != 0)
+    rn_http_request_header(h->x->request, name, h->name_bytes, name + h->name_bytes,
+                           h->line.len - h->name_bytes);
   rn_gw_buffer_clear(p->data, &h->line);
   return 0;
 }
@@ -100,6 +120,7 @@ static int on_headers_complete(llhttp_t *p) {
   p->upgrade = 0; /* curl asks for HTTP/2 like this, and goes on without it */
   h->is_old = llhttp_get_http_major(p) != 1 || llhttp_get_http_minor(p) == 0;
   h->keeps = !h->is_old && llhttp_should_keep_alive(p) != 0;
+  h->asks_to_go_on = h->x->request->expects_continue;
   end_head(p->data, NULL);
   return 0;
 }
@@ -151,7 +172,7 @@ static void input(struct rn_gw_conn *c, const uint8_t *data, size_t len) {
 }
 
 static void credit(struct rn_gw_exchange *x, size_t len, size_t need) {
-  static const char go_on[] = "HTTP/1.1 100 Continue\r\n\r\n";
+  static const char go_on[] = VERSION "100 Continue\r\n\r\n";
   struct rn_gw_conn *c = x->conn;
   struct h1 *h = h1_of(c);
   (void)len, (void)need;
@@ -174,12 +195,17 @@ static void respond(struct rn_gw_exchange *x, uint16_t status, const char *heade
   char line[64];
   h->keeps = h->keeps && h->complete && !c->loop->drains;
   h->chunked = !x->ended && !h->is_old;
-  snprintf(line, sizeof(line), "HTTP/1.1 %u %s\r\n", status, status == 200 ? "OK" : "");
+  snprintf(line, sizeof(line), VERSION "%u %s\r\n", status, status == 200 ? "OK" : "");
   put_text(c, line);
   for (const char *at = headers, *after = ": "; at < headers + len; at += strlen(at) + 1) {
     put_text(c, at);
     put_text(c, after);
     after = after[0] == ':' ? "\r\n" : ": ";
+  }
+  const char *date = rn_gw_conn_date(c, headers, len);
+  if (date != NULL) {
+    snprintf(line, sizeof(line), "date: %s\r\n", date);
+    put_text(c, line);
   }
   snprintf(line, sizeof(line), "content-length: %zu\r\n", x->out.len);
   if (h->chunked)
@@ -223,11 +249,25 @@ static void put_body(struct rn_gw_conn *c, struct rn_gw_exchange *x, bool chunke
   }
 }
 
+/* Sends a byte that changes nothing: the next of the status line, or a chunk's leading zero. */
+static void probe(struct rn_gw_conn *c, struct h1 *h) {
+  if (!h->x->responded && h->probed < strlen(VERSION))
+    rn_gw_conn_put(c, &VERSION[h->probed++], 1);
+  else if (h->chunked && !h->x->ended)
+    rn_gw_conn_put(c, "0", 1);
+}
+
 static void output(struct rn_gw_conn *c) {
   struct h1 *h = h1_of(c);
   struct rn_gw_exchange *x = h->x;
-  rn_gw_conn_put(c, rn_gw_buffer_data(&h->head), h->head.len);
-  rn_gw_buffer_clear(c, &h->head);
+  if (h->head.len > h->probed) {
+    rn_gw_conn_put(c, rn_gw_buffer_data(&h->head) + h->probed, h->head.len - h->probed);
+    rn_gw_buffer_clear(c, &h->head);
+    h->probed = 0;
+  }
+  if (x != NULL && c->is_probed)
+    probe(c, h);
+  c->is_probed = false;
   if (x != NULL && x->responded)
     put_body(c, x, h->chunked);
   if (x != NULL && x->ended && x->out.len == 0) {
@@ -236,10 +276,12 @@ static void output(struct rn_gw_conn *c) {
     rn_gw_exchange_drop(x);
     h->x = NULL;
     c->finishing = !h->keeps;
+    c->is_moving = !h->complete && !h->broken; /* the rest of the request may be slow */
     if (h->keeps)
       begin_next(c);
   }
-  c->finishing |= h->x == NULL && h->grace_is_over;
+  c->finishing |= h->x == NULL && (h->grace_is_over || c->at_eof);
+  c->finishing |= h->x != NULL && c->at_eof && !h->complete && !h->broken && !h->x->ended;
 }
 
 /* HTTP/1.1 cannot announce the end of an idle connection. So that stays for a moment, and its next

@@ -1,4 +1,5 @@
 /* gateway/h2.c: HTTP/2, by nghttp2. */
+#include <endian.h>
 #include <malloc.h>
 #include <nghttp2/nghttp2.h>
 #include <stdlib.h>
@@ -7,9 +8,10 @@
 #include "util/bucket.h"
 #include "util/err.h"
 
-#define CONN_WINDOW   (16 << 20) /* its credit is returned at once: only streams wait */
-#define WINDOW_MOST   (4u << 20) /* of a stream with large messages */
+#define CONN_WINDOW   (64 << 20)  /* its credit is returned at once: only streams wait */
+#define WINDOW_MOST   (16u << 20) /* of a stream */
 #define FRAME_HEAD    9u
+#define SETTING_BYTES 6u
 #define CONTINUATIONS 8u
 #define RESETS_BURST  1000u
 #define RESETS_PER_S  100u
@@ -19,7 +21,9 @@ struct h2 {
   nghttp2_session *session;
   struct rn_gw_exchange *opening; /* whose headers are coming */
   struct rn_bucket resets;
-  bool said_last; /* GOAWAY has named the last stream */
+  uint64_t opened_ns, rtt_ns; /* the time to the first SETTINGS ACK; TCP may end at a near proxy */
+  uint64_t widened_bytes;     /* the windows of its streams beyond their first ones */
+  bool said_last;             /* GOAWAY has named the last stream */
 };
 
 static struct h2 *h2_of(const struct rn_gw_conn *c) { return c->session; }
@@ -63,12 +67,14 @@ static void *mem_realloc(void *p, size_t bytes, void *c) {
 
 /* ---- from the client ---- */
 
-/* The streams so far go on. The client makes later calls on a new connection. */
-static void say_last(struct rn_gw_conn *c, uint32_t code) {
+/* The streams so far go on. The client makes later calls on a new connection. With another
+ * code than NO_ERROR, Node.js would drop its open calls. */
+static void say_last(struct rn_gw_conn *c) {
   struct h2 *h = h2_of(c);
   if (!h->said_last)
-    must(c, nghttp2_submit_goaway(
-                h->session, 0, nghttp2_session_get_last_proc_stream_id(h->session), code, NULL, 0));
+    must(c,
+         nghttp2_submit_goaway(h->session, 0, nghttp2_session_get_last_proc_stream_id(h->session),
+                               NGHTTP2_NO_ERROR, NULL, 0));
   h->said_last = true;
 }
 
@@ -85,6 +91,7 @@ static int on_begin_headers(nghttp2_session *s, const nghttp2_frame *f, void *us
   if (x == NULL)
     return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
   x->id = f->hd.stream_id;
+  x->flow.tuning = (struct rn_tuning){ .window = RN_GW_WINDOW, .since_ns = rn_gw_now(c->loop) };
   rn_gw_conn_await_head(c, true);
   return nghttp2_session_set_stream_user_data(s, x->id, x);
 }
@@ -105,15 +112,21 @@ static int on_frame(nghttp2_session *s, const nghttp2_frame *f, void *user) {
   struct h2 *h = h2_of(c);
   if (f->hd.type == NGHTTP2_SETTINGS)
     rn_gw_conn_await_head(c, false);
+  if (f->hd.type == NGHTTP2_SETTINGS && (f->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
+    h->rtt_ns = h->rtt_ns != 0 ? h->rtt_ns : rn_gw_now(c->loop) - h->opened_ns;
+    c->awaits_settings = false;
+  }
   /* Each request that was sent before the first GOAWAY has come by now. */
   if (f->hd.type == NGHTTP2_PING && (f->hd.flags & NGHTTP2_FLAG_ACK) != 0 && c->loop->drains)
-    say_last(c, NGHTTP2_NO_ERROR);
+    say_last(c);
   struct rn_gw_exchange *x = f->hd.type == NGHTTP2_HEADERS || f->hd.type == NGHTTP2_DATA
                                  ? exchange_of(s, f->hd.stream_id)
                                  : NULL;
   if (x != NULL && x == h->opening) {
     h->opening = NULL;
     rn_gw_conn_await_head(c, false);
+    x->flow.is_head = x->request->verb == RN_HTTP_HEAD;
+    x->flow.expects_continue = x->request->expects_continue;
     rn_gw_exchange_begin(x, NULL);
   }
   if (x != NULL && (f->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
@@ -150,6 +163,7 @@ static void forget(struct rn_gw_exchange *x) {
     h->opening = NULL;
     rn_gw_conn_await_head(c, false);
   }
+  h->widened_bytes -= x->flow.tuning.window - RN_GW_WINDOW;
   rn_gw_exchange_drop(x);
 }
 
@@ -163,7 +177,7 @@ static int on_stream_close(nghttp2_session *s, int32_t id, uint32_t code, void *
     return 0;
   if (!x->ended && !h->said_last && rn_bucket_take(&h->resets, 1, rn_gw_now(c->loop)) != RN_OK) {
     rn_gw_count(c->loop, RN_GW_LIMIT_RESETS);
-    say_last(c, NGHTTP2_ENHANCE_YOUR_CALM);
+    say_last(c);
   }
   forget(x);
   return 0;
@@ -264,13 +278,19 @@ static void respond(struct rn_gw_exchange *x, uint16_t status, const char *heade
   const char digits[3] = { (char)('0' + status / 100), (char)('0' + status / 10 % 10),
                            (char)('0' + status % 10) };
   const nghttp2_data_provider2 body = { .source.ptr = x, .read_callback = offer_body };
-  const bool has_body = !x->ended || x->out.len > 0 || x->trailers.len > 0;
+  const bool has_body = !x->flow.is_head && (!x->ended || x->out.len > 0 || x->trailers.len > 0);
+  /* A client of gRPC would show the date as metadata. */
+  const char *date = x->form == NULL || x->form->protocol != RN_HTTP_GRPC
+                         ? rn_gw_conn_date(x->conn, headers, len)
+                         : NULL;
   struct header_list list;
-  if (!list_init(&list, 1, headers, len)) {
+  if (!list_init(&list, date != NULL ? 2 : 1, headers, len)) {
     must(x->conn, NGHTTP2_ERR_NOMEM);
     return;
   }
   list.of[0] = pair(":status", 7, digits, sizeof(digits));
+  if (date != NULL)
+    list.of[1] = pair("date", 4, date, strlen(date));
   /* Or else a long answer would hold up all later ones. */
   if (!x->ended || x->out.len > RN_GW_RECORD_BYTES)
     must(x->conn, nghttp2_session_change_extpri_stream_priority(s, x->id, &in_turn, 1));
@@ -282,13 +302,33 @@ static void resume(struct rn_gw_exchange *x) {
   must(x->conn, nghttp2_session_resume_data(h2_of(x->conn)->session, x->id));
 }
 
+/* The rule of rpc/flow/tuning.h. A stream gets at most half of what its connection has left. */
+static void tune(struct rn_gw_exchange *x) {
+  struct h2 *h = h2_of(x->conn);
+  struct rn_tuning *t = &x->flow.tuning;
+  h->widened_bytes -= t->window - RN_GW_WINDOW;
+  const uint64_t room = rn_beyond(rn_gw_budget_room(x->conn), h->widened_bytes) / 2;
+  const struct rn_quic_window range = { RN_GW_WINDOW,
+                                        (uint32_t)rn_least(RN_GW_WINDOW + room, WINDOW_MOST) };
+  rn_tuning_adjust(t, range, x->flow.taken, rn_gw_now(x->loop), h->rtt_ns, 0);
+  h->widened_bytes += t->window - RN_GW_WINDOW;
+}
+
 static void credit(struct rn_gw_exchange *x, size_t len, size_t need) {
   nghttp2_session *s = h2_of(x->conn)->session;
-  const int32_t wanted = (int32_t)(need < WINDOW_MOST ? need : WINDOW_MOST);
-  if (need > RN_GW_WINDOW &&
-      wanted > nghttp2_session_get_stream_effective_local_window_size(s, x->id))
-    must(x->conn, nghttp2_session_set_local_window_size(s, 0, x->id, wanted));
-  must(x->conn, nghttp2_session_consume_stream(s, x->id, len));
+  const nghttp2_nv go_on = pair(":status", 7, "100", 3);
+  if (x->flow.expects_continue && !x->responded)
+    must(x->conn, nghttp2_submit_headers(s, 0, x->id, NULL, &go_on, 1, NULL));
+  x->flow.expects_continue = false;
+  if (len == 0)
+    return;
+  x->flow.taken += len;
+  if (rn_tuning_is_due(&x->flow.tuning, x->flow.taken))
+    tune(x);
+  const int64_t left = nghttp2_session_get_stream_local_window_size(s, x->id);
+  const int64_t more = (int64_t)rn_most(x->flow.tuning.window, rn_beyond(need, x->in.len)) - left;
+  if (left >= 0 && more >= (int64_t)x->flow.tuning.window / 4)
+    must(x->conn, nghttp2_submit_window_update(s, 0, x->id, (int32_t)more));
 }
 
 /* gRPC reads these codes as RESOURCE_EXHAUSTED and CANCELLED. */
@@ -302,22 +342,44 @@ static void reset(struct rn_gw_exchange *x, enum rpcnet_code code) {
   forget(x);
 }
 
+void rn_gw_h2_offer_streams(struct rn_gw_conn *c) {
+  const nghttp2_settings_entry most = { NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
+                                        (uint32_t)c->loop->options->streams };
+  c->awaits_settings = true;
+  must(c, nghttp2_submit_settings(h2_of(c)->session, 0, &most, 1));
+}
+
+/* nghttp2 refuses streams that cross a lowered limit, but the offer of crowd.h must end no call.
+ * So nghttp2 enforces --streams, and the offer replaces that first setting on its way out. */
+static void put_frame(struct rn_gw_conn *c, const uint8_t *data, size_t len) {
+  const size_t end = FRAME_HEAD + SETTING_BYTES;
+  if (len < end || data[3] != NGHTTP2_SETTINGS) {
+    rn_gw_conn_put(c, data, len);
+    return;
+  }
+  const uint32_t offer = htobe32((uint32_t)c->loop->options->first_streams + c->more_streams);
+  rn_gw_conn_put(c, data, end - sizeof(offer));
+  rn_gw_conn_put(c, &offer, sizeof(offer));
+  rn_gw_conn_put(c, data + end, len - end);
+}
+
 static void output(struct rn_gw_conn *c) {
   nghttp2_session *s = h2_of(c)->session;
   const uint8_t *data = NULL;
   nghttp2_ssize len = 0;
   while (rn_gw_conn_has_room(c) && (len = nghttp2_session_mem_send2(s, &data)) > 0)
-    rn_gw_conn_put(c, data, (size_t)len);
+    put_frame(c, data, (size_t)len);
   if (len < 0)
     rn_gw_conn_doom(c);
-  c->finishing = nghttp2_session_want_read(s) == 0 && nghttp2_session_want_write(s) == 0;
+  c->finishing =
+      c->at_eof || (nghttp2_session_want_read(s) == 0 && nghttp2_session_want_write(s) == 0);
 }
 
 /* RFC 9113 section 6.8. */
 static void drain(struct rn_gw_conn *c, bool again) {
   struct h2 *h = h2_of(c);
   if (again)
-    say_last(c, NGHTTP2_NO_ERROR);
+    say_last(c);
   else if (!h->said_last)
     must(c, nghttp2_submit_shutdown_notice(h->session));
 }
@@ -341,6 +403,7 @@ static void set_up(void) {
   nghttp2_session_callbacks_set_send_data_callback(callbacks, send_body);
   nghttp2_option_set_no_auto_window_update(option, 1);
   nghttp2_option_set_no_closed_streams(option, 1);
+  nghttp2_option_set_no_rfc9113_leading_and_trailing_ws_validation(option, 1); /* as gRPC */
   nghttp2_option_set_max_continuations(option, CONTINUATIONS);
   nghttp2_option_set_max_send_header_block_length(option, 4 * (size_t)RN_HTTP_RESPONSE_BYTES);
   /* on_stream_close has the limit. Clients also reset streams that have ended. */
@@ -367,6 +430,7 @@ static bool open_session(struct rn_gw_conn *c) {
   if (h == NULL)
     return false;
   (void)rn_bucket_init(&h->resets, RESETS_PER_S, RESETS_BURST);
+  h->opened_ns = rn_gw_now(c->loop);
   nghttp2_session *made = NULL;
   if (nghttp2_session_server_new3(&made, callbacks, c, option, &mem) == 0)
     h->session = made;

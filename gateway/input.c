@@ -11,6 +11,15 @@
 #define BURST_NS     (RN_NS_PER_S / 4)
 #define STEP_BYTES   4096u
 
+static enum rn_gw_input malformed(struct rn_gw_exchange *x, const char *why) {
+  rn_gw_count(x->loop, RN_GW_MALFORMED);
+  rn_gw_failf(x,
+              x->form->protocol == RN_HTTP_GRPC ? RN_REASON_GATEWAY_BAD_FRAMING
+                                                : RN_REASON_GATEWAY_BAD_REQUEST,
+              0, "%s", why);
+  return RN_GW_INPUT_NONE;
+}
+
 /* Returns the last result of zlib; Z_BUF_ERROR also if the message is too large. */
 static int inflate_all(struct rn_gw_exchange *x, z_stream *z) {
   const size_t most = x->loop->options->message_bytes + 1;
@@ -59,7 +68,7 @@ static bool unzip(struct rn_gw_exchange *x, struct rn_http_bytes from) {
   else if (result == Z_MEM_ERROR)
     rn_gw_fail_for_memory(x);
   else if (result != Z_STREAM_END)
-    rn_gw_fail(x, RN_REASON_GATEWAY_BAD_GZIP);
+    (void)malformed(x, "a compressed message is damaged");
   return x->state != RN_GW_OVER;
 }
 
@@ -127,15 +136,6 @@ static enum rn_gw_input decode(struct rn_gw_exchange *x, struct rn_http_bytes ra
 
 static enum rn_gw_input too_large(struct rn_gw_exchange *x) {
   rn_gw_fail_for_size(x, RN_GW_LIMIT_MESSAGE, "a message of the request");
-  return RN_GW_INPUT_NONE;
-}
-
-static enum rn_gw_input malformed(struct rn_gw_exchange *x, const char *why) {
-  rn_gw_count(x->loop, RN_GW_MALFORMED);
-  rn_gw_failf(x,
-              x->form->protocol == RN_HTTP_GRPC ? RN_REASON_GATEWAY_BAD_FRAMING
-                                                : RN_REASON_GATEWAY_BAD_REQUEST,
-              0, "%s", why);
   return RN_GW_INPUT_NONE;
 }
 

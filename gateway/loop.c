@@ -29,24 +29,6 @@
 
 /* ---- shares ---- */
 
-static bool any_holder(void *ctx, uint32_t holder) {
-  (void)ctx, (void)holder;
-  return true;
-}
-
-/* Ends the connection that has the most memory, if it has `least` bytes or more. */
-static bool end_largest(struct rn_gw_loop *l, uint64_t least) {
-  const uint32_t slot = rn_share_largest(l->memory, least, any_holder, NULL);
-  if (slot != UINT32_MAX)
-    rn_gw_conn_doom_for(l->slots[slot], RN_GW_LIMIT_MEMORY);
-  return slot != UINT32_MAX;
-}
-
-static bool make_room(void *ctx, struct rn_share *s, uint32_t holder, uint64_t wants) {
-  (void)s, (void)holder;
-  return end_largest(ctx, 2 * wants);
-}
-
 /* The reserve is for small connections, but one host may have many of them. */
 static bool end_caller_for(const struct rn_gw_conn *needy) {
   struct rn_gw_loop *l = needy->loop;
@@ -72,6 +54,7 @@ bool rn_gw_loop_take_call(struct rn_gw_conn *c) {
     return false;
   rn_share_add(c->loop->calls, c->slot, 1);
   c->loop->calls_of_host[c->cell]++;
+  rn_gw_crowd_note(c);
   return true;
 }
 
@@ -106,7 +89,8 @@ static void admit(struct rn_gw_loop *l, const struct rn_gw_order *o) {
   const uint32_t cell =
       (uint32_t)rn_siphash(l->host_key, o->peer.ip, o->peer.family == 6 ? 8 : 4) % RN_GW_HOST_CELLS;
   /* Connections alone may have half of the memory. */
-  const bool is_short = (l->open_count + UINT64_C(1)) * RN_GW_CONN_BYTES > l->memory->free;
+  const bool is_short =
+      (l->open_count + UINT64_C(1)) * RN_GW_CONN_BYTES > l->budget.total_bytes / 2;
   const bool gives_way = is_short || is_full(l);
   struct rn_gw_conn *victim = gives_way ? victim_for(l, cell) : NULL;
   if (gives_way)
@@ -195,7 +179,8 @@ static void write_conns(struct rn_gw_loop *l) {
 
 static int wait_ms(struct rn_gw_loop *l) {
   const uint64_t next_ns = rn_wheel_next_expiry(&l->wheel), now_ns = rn_gw_now(l);
-  if (!rn_list_empty(&l->runnable) || !rn_list_empty(&l->dirty) || next_ns <= now_ns)
+  if (!rn_list_empty(&l->runnable) || !rn_list_empty(&l->dirty) || !rn_list_empty(&l->doomed) ||
+      next_ns <= now_ns)
     return 0;
   return next_ns - now_ns > 3600 * RN_NS_PER_S ? -1 : (int)((next_ns - now_ns) / RN_NS_PER_MS) + 1;
 }
@@ -203,7 +188,7 @@ static int wait_ms(struct rn_gw_loop *l) {
 /* Or else the small buffers of one burst would add to the large ones of the next. */
 static void trim(struct rn_gw_loop *l) {
   const uint64_t used = l->memory->used;
-  const bool has_shrunk = used + l->memory->total / 4 < l->most_bytes;
+  const bool has_shrunk = used + l->budget.total_bytes / 4 < l->most_bytes;
   if (has_shrunk)
     (void)malloc_trim(0);
   if (has_shrunk || used > l->most_bytes)
@@ -251,11 +236,9 @@ static void turn(struct rn_gw_loop *l) {
   rn_gw_upstreams_drive(l);
   (void)run_exchanges(l);
   write_conns(l);
-  /* The memory of HTTP itself is counted, but never refused. */
-  if (l->memory->used > l->memory->total)
-    (void)end_largest(l, 0);
   while (!rn_list_empty(&l->doomed))
     rn_gw_conn_free(RN_LIST_ENTRY(l->doomed.next, struct rn_gw_conn, work_node));
+  rn_gw_budget_turn(l);
   rn_gw_uploads_admit(l);
   trim(l);
   rn_gw_metric_set(l->metrics, RN_GW_CONNECTIONS, l->open_count);
@@ -287,11 +270,13 @@ static bool set_up(struct rn_gw_loop *l, struct rpcnet_client *client) {
   const struct rn_gw_options *o = l->options;
   const uint32_t slots = (uint32_t)rn_gw_part(o, o->connections) + ORDERS;
   struct epoll_event orders = { .events = EPOLLIN, .data.ptr = &l->order_watch };
-  l->memory = share_new((struct rn_share_config){ .total = rn_gw_part(o, o->memory_bytes),
+  rn_gw_budget_init(&l->budget, rn_gw_part(o, o->memory_bytes));
+  rn_gw_crowd_init(&l->crowd);
+  /* The budget chooses who loses, at the end of a turn. This share only bounds the turn itself. */
+  l->memory = share_new((struct rn_share_config){ .total = l->budget.total_bytes / 4 * 5,
                                                   .holders = slots,
                                                   .least = SMALL_BYTES,
-                                                  .make_room = make_room,
-                                                  .ctx = l });
+                                                  .whole = true });
   l->calls = share_new((struct rn_share_config){
       .total = rn_gw_part(o, o->calls), .holders = slots, .least = SMALL_CALLS, .whole = true });
   l->slots = (struct rn_gw_conn **)calloc(slots, sizeof(struct rn_gw_conn *));

@@ -12,7 +12,9 @@
 
 #include "dataplane/tick.h"
 #include "http/response.h"
+#include "gateway/budget.h"
 #include "gateway/catalog.h"
+#include "gateway/crowd.h"
 #include "gateway/metrics.h"
 #include "gateway/options.h"
 #include "gateway/uploads.h"
@@ -72,6 +74,10 @@ struct rn_gw_loop {
   struct rn_list upstreams;            /* the first one gets new calls */
   struct rn_gw_catalog catalog;
   struct rn_gw_uploads uploads;
+  struct rn_gw_budget budget;
+  struct rn_gw_crowd crowd;
+  time_t date_s;
+  char date[32]; /* that time, for the header */
 
   /* The connection that is read from or written to has these buffers for the moment. */
   struct rn_gw_conn *writer;

@@ -18,7 +18,10 @@
 #define THREADS_DEFAULT   8u    /* at most */
 #define CALLS_EACH        8192u /* below a node's default for the streams of a connection */
 #define CALLS_EACH_MOST   32768u
-#define MESSAGES_IN_SHARE 8u /* of the largest size, that a thread's memory has to hold */
+#define STREAMS_FIRST     128u
+#define STREAMS_MOST      16384u
+#define RESPONSE_BYTES    (64 * MIB) /* a node's default */
+#define MESSAGES_IN_SHARE 8u         /* of the largest size, that a thread's memory has to hold */
 
 enum {
   OPT_LISTEN = 256,
@@ -92,8 +95,12 @@ static const struct argp_option options[] = {
   { "memory", OPT_MEMORY, "SIZE", 0, "For connections and calls (default 1GiB)", 0 },
   { "connections", OPT_CONNECTIONS, "N", 0, "At a time (default 16384)", 0 },
   { "calls", OPT_CALLS, "N", 0, "At a time (default 8192 for each thread)", 0 },
-  { "streams", OPT_STREAMS, "N", 0, "Calls at a time on one connection (default 128)", 0 },
-  { "max-message", OPT_MESSAGE, "SIZE", 0, "In both directions, after inflating (default 4MiB)",
+  { "streams", OPT_STREAMS, "N", 0,
+    "Calls at a time on one connection (default: 128, and more while calls last and memory allows)",
+    0 },
+  { "max-message", OPT_MESSAGE, "SIZE", 0,
+    "In both directions, after inflating (default: 4MiB for requests; 64MiB for responses, or a "
+    "quarter of a thread's memory)",
     0 },
   { "timeout", OPT_TIMEOUT, "DURATION", 0, "For unary calls without a deadline (default 24h)", 0 },
   { "read-timeout", OPT_READ, "DURATION", 0,
@@ -206,19 +213,31 @@ static uint64_t default_threads(const struct rn_gw_options *o) {
                        ? (uint64_t)CPU_COUNT(&cores)
                        : 1;
   count = count < THREADS_DEFAULT ? count : THREADS_DEFAULT;
-  while (count > 1 &&
-         (o->memory_bytes / count < 4 * o->message_bytes * MESSAGES_IN_SHARE ||
-          o->connections / count < 256 || (o->calls != 0 && o->calls / count < 2 * o->streams)))
+  while (count > 1 && (o->memory_bytes / count < 4 * o->message_bytes * MESSAGES_IN_SHARE ||
+                       o->connections / count < 256 ||
+                       (o->calls != 0 && o->calls / count < 2 * o->first_streams)))
     count--;
   const uint64_t needed = (o->calls + CALLS_EACH_MOST - 1) / CALLS_EACH_MOST;
   return count > needed ? count : needed;
 }
 
-static void check(struct argp_state *state, struct rn_gw_options *o) {
+static void fill_defaults(struct rn_gw_options *o) {
+  o->first_streams = o->streams != 0 ? o->streams : STREAMS_FIRST;
+  o->streams = o->streams != 0 ? o->streams : STREAMS_MOST;
+  o->response_bytes = o->message_bytes;
+  if (o->message_bytes == 0)
+    o->message_bytes = 4 * MIB;
   if (o->threads == 0)
     o->threads = default_threads(o);
   if (o->calls == 0)
     o->calls = CALLS_EACH * o->threads;
+  const uint64_t quarter = rn_gw_part(o, o->memory_bytes) / 4;
+  if (o->response_bytes == 0)
+    o->response_bytes = quarter < RESPONSE_BYTES ? quarter : RESPONSE_BYTES;
+}
+
+static void check(struct argp_state *state, struct rn_gw_options *o) {
+  fill_defaults(o);
   if (o->server == NULL)
     argp_error(state, "SERVER is missing: the node or director to call");
   if (o->policy.allow.count == 0)
@@ -253,7 +272,7 @@ static error_t parse_limit(int key, char *arg, struct argp_state *state) {
     { OPT_MEMORY, RN_CONFIG_SIZE, &o->memory_bytes, 8 * MIB, MIB * MIB },
     { OPT_CONNECTIONS, RN_CONFIG_UINT, &o->connections, 1, 1000000 },
     { OPT_CALLS, RN_CONFIG_UINT, &o->calls, 1, 1000000 },
-    { OPT_STREAMS, RN_CONFIG_UINT, &o->streams, 1, 16384 },
+    { OPT_STREAMS, RN_CONFIG_UINT, &o->streams, 1, STREAMS_MOST },
     { OPT_MESSAGE, RN_CONFIG_SIZE, &o->message_bytes, 1024, 512 * MIB },
     { OPT_TIMEOUT, RN_CONFIG_DURATION, &o->timeout_ns, RN_NS_PER_MS, DAY_NS },
     { OPT_READ, RN_CONFIG_DURATION, &o->read_ns, RN_NS_PER_S, DAY_NS },
@@ -342,8 +361,6 @@ void rn_gw_options_read(int argc, char **argv, struct rn_gw_options *out) {
                                  .policy.origins = out->origins,
                                  .memory_bytes = 1024 * MIB,
                                  .connections = 16384,
-                                 .streams = 128,
-                                 .message_bytes = 4 * MIB,
                                  .timeout_ns = DAY_NS,
                                  .read_ns = 600 * RN_NS_PER_S,
                                  .drain_ns = UINT64_MAX,

@@ -33,8 +33,10 @@ struct rn_gw_options {
   /* The first three are for all threads together. */
   uint64_t memory_bytes, connections, calls;
   uint64_t threads, streams, message_bytes, timeout_ns, read_ns;
-  uint64_t drain_ns; /* UINT64_MAX: not given. main.c then chooses it */
-  uint64_t tick_ns;  /* 0: none */
+  uint64_t first_streams;  /* that each connection is offered: crowd.h */
+  uint64_t response_bytes; /* as message_bytes, which is for requests */
+  uint64_t drain_ns;       /* UINT64_MAX: not given. main.c then chooses it */
+  uint64_t tick_ns;        /* 0: none */
   enum rn_log_level log_level;
 };
 

@@ -3,8 +3,13 @@
 
 #include "gateway/exchange.h"
 
+/* A call in JSON keeps its text too, for another conversion. */
+static size_t copies_of(const struct rn_gw_exchange *x) {
+  return x->form != NULL && x->form->codec == RN_HTTP_JSON ? 2 : 1;
+}
+
 static bool fits(const struct rn_gw_exchange *x) {
-  const uint64_t most = x->loop->memory->total / (x->conn->admitted_bytes == 0 ? 2 : 5);
+  const uint64_t most = x->loop->budget.total_bytes / (x->conn->admitted_bytes == 0 ? 2 : 5);
   return x->loop->uploads.admitted_bytes + x->wanted_bytes <= most;
 }
 
@@ -22,7 +27,7 @@ void rn_gw_upload_hold(struct rn_gw_exchange *x, size_t bytes) {
   struct rn_gw_uploads *u = &x->loop->uploads;
   if (!rn_list_empty(&x->held_node))
     return;
-  x->wanted_bytes = bytes;
+  x->wanted_bytes = bytes * copies_of(x);
   if (rn_list_empty(&u->held) && fits(x)) {
     admit(x);
     return;
@@ -34,6 +39,7 @@ void rn_gw_upload_hold(struct rn_gw_exchange *x, size_t bytes) {
 
 void rn_gw_upload_release(struct rn_gw_exchange *x, size_t kept_bytes) {
   struct rn_gw_uploads *u = &x->loop->uploads;
+  kept_bytes *= copies_of(x);
   if (x->wanted_bytes <= kept_bytes && rn_list_empty(&x->held_node))
     return;
   const size_t freed = x->admitted_bytes > kept_bytes ? x->admitted_bytes - kept_bytes : 0;

@@ -18,8 +18,8 @@ struct rpcnet_client *rn_gw_client_open(const struct rn_gw_options *o) {
   const uint64_t calls = 2 * rn_gw_part(o, o->calls) + 64;
   options.calls = calls < CALLS_MOST ? (uint32_t)calls : CALLS_MOST;
   options.max_bytes =
-      (uint32_t)(o->message_bytes > RN_DESCRIPTION_BYTES_MAX ? o->message_bytes
-                                                             : RN_DESCRIPTION_BYTES_MAX);
+      (uint32_t)(o->response_bytes > RN_DESCRIPTION_BYTES_MAX ? o->response_bytes
+                                                              : RN_DESCRIPTION_BYTES_MAX);
   const uint64_t answers = rn_gw_part(o, o->memory_bytes) / 4;
   options.answer_bytes = (uint32_t)(answers < ANSWERS_LEAST  ? ANSWERS_LEAST
                                     : answers < ANSWERS_MOST ? answers

@@ -22,7 +22,7 @@ struct str {
 
 REFUSAL(large_headers, TOO_LARGE, 431, RESOURCE_EXHAUSTED, "the headers have more than 16 KiB");
 REFUSAL(large_metadata, TOO_LARGE, 431, RESOURCE_EXHAUSTED,
-        "the headers that become metadata have more than 6 KiB");
+        "the headers that become metadata have more than 8,064 bytes");
 REFUSAL(large_hash_key, TOO_LARGE, 431, RESOURCE_EXHAUSTED,
         "rpcnet-hash-key has more than 1,024 bytes");
 REFUSAL(repeated, MALFORMED, 400, INVALID_ARGUMENT,
@@ -39,8 +39,8 @@ REFUSAL(foreign_origin, FOREIGN_ORIGIN, 403, PERMISSION_DENIED,
         "pages of this origin may not call the gateway: see --origin");
 REFUSAL(not_post, MALFORMED, 405, UNIMPLEMENTED, "a call is a POST");
 REFUSAL(bad_type, MALFORMED, 415, UNIMPLEMENTED,
-        "Content-Type has to be application/json, octet-stream, proto, connect+json, "
-        "connect+proto, grpc, grpc+proto or grpc+json");
+        "Content-Type has to be application/json, octet-stream, proto, grpc, grpc+CODEC or "
+        "connect+CODEC");
 REFUSAL(needs_http2, MALFORMED, 505, UNIMPLEMENTED, "gRPC needs HTTP/2");
 REFUSAL(bad_path, MALFORMED, 404, UNIMPLEMENTED,
         "the path has to be /METHOD or /SERVICE/METHOD, without escapes or a query");
@@ -161,7 +161,7 @@ static void add_entry(struct rn_http_request *r, const char *key, const void *va
 }
 
 static void take_metadata(struct rn_http_request *r, struct str name, struct str value) {
-  char key[KEY_BYTES], bytes[RPCNET_METADATA_BYTES];
+  char key[KEY_BYTES], bytes[RPCNET_CONTEXT_BYTES];
   if (name.len >= sizeof(key) || memchr(name.data, '\0', name.len) != NULL)
     return;
   memcpy(key, name.data, name.len);
@@ -267,6 +267,21 @@ static void take_expect(struct rn_http_request *r, struct str value) {
   r->expects_continue |= spells(value, "100-continue");
 }
 
+/* The bytes of any other codec pass as those of protobuf do. */
+static void take_other_codec(struct rn_http_request *r, struct str type) {
+  struct str codec = type;
+  const struct str base = next_part(&codec, '+');
+  const bool is_grpc = spells(base, "application/grpc");
+  if ((!is_grpc && !spells(base, "application/connect")) || codec.len == 0 ||
+      type.len >= sizeof(r->other_form.type) || !is_printable(type) ||
+      memchr(type.data, ' ', type.len) != NULL || memchr(type.data, ',', type.len) != NULL)
+    return;
+  r->other_form =
+      (struct rn_http_form){ "", is_grpc ? RN_HTTP_GRPC : RN_HTTP_STREAM, RN_HTTP_PROTO };
+  memcpy(r->other_form.type, type.data, type.len);
+  r->form = &r->other_form;
+}
+
 static void take_type(struct rn_http_request *r, struct str value) {
   if (!is_first(r, ONCE_TYPE))
     return;
@@ -276,6 +291,8 @@ static void take_type(struct rn_http_request *r, struct str value) {
     if (spells(type, forms[i].type))
       r->form = &forms[i];
   }
+  if (r->form == NULL)
+    take_other_codec(r, type);
 }
 
 static void take_length(struct rn_http_request *r, struct str value) {

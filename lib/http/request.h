@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <rpcnet/client.h>
+
 #include "util/routes.h"
 #include "wire/context.h"
 
@@ -29,7 +31,7 @@ enum rn_http_verb { RN_HTTP_OTHER, RN_HTTP_POST, RN_HTTP_GET, RN_HTTP_HEAD, RN_H
 
 /* What a content type says. */
 struct rn_http_form {
-  const char *type;
+  char type[56];
   enum rn_http_protocol protocol;
   enum rn_http_codec codec;
 };
@@ -73,10 +75,11 @@ struct rn_http_request {
   char method[RN_HTTP_PATH_BYTES]; /* "": the path names none */
   char host[RN_HTTP_ORIGIN_BYTES], origin[RN_HTTP_ORIGIN_BYTES];
   char trace_state[2 * RPCNET_TRACE_STATE_BYTES];
-  char asked[1024];     /* the headers that a preflight asks for */
-  char connection[256]; /* the headers that Connection names */
+  struct rn_http_form other_form; /* of a codec that we do not know; `form` may point here */
+  char asked[1024];               /* the headers that a preflight asks for */
+  char connection[256];           /* the headers that Connection names */
   uint8_t hash_key[RN_HASH_KEY_MAX];
-  uint8_t fields[RPCNET_METADATA_BYTES]; /* the metadata, as wire/context.h has it */
+  uint8_t fields[RPCNET_CONTEXT_BYTES]; /* the metadata, as wire/context.h has it */
 };
 
 /* Nothing to release. */

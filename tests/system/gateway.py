@@ -26,11 +26,12 @@ from entry import enter  # noqa: E402
 
 enter()
 import grpc  # noqa: E402
+import http_cases  # noqa: E402
 from nodes import BUILD, LONG, PATIENCE_S, check, run, until  # noqa: E402
 from python_site import Program, dev_node  # noqa: E402
 from scene import Frames, channel, connect, envelope, failure, is_closed, messages, order, post, run_cases, same  # noqa: E402
 
-CASES = []
+CASES = [*http_cases.CASES]
 case = CASES.append
 Code = grpc.StatusCode
 TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
@@ -188,7 +189,7 @@ def a_handler_adds_no_header_of_the_protocol(scene):
                ("grpc-status", "0"), ("trailer-grpc-status", "0"), ("trailer-", "1"), ("x-good", " fine ")]
     before = scene.gateway.metrics()["metadata_dropped_total"]
     status, headers, body = post(scene.gateway, "/t.T/Answer", order(metadata=entries, code=3, text="a\r\nx-added: 1\r\n\r\n\x1b[2J"))
-    same((status, sorted(headers.keys()), headers["x-good"], b"\x1b" in body), (400, ["content-length", "content-type", "x-good"], "fine", False))
+    same((status, sorted(headers.keys()), headers["x-good"], b"\x1b" in body), (400, ["content-length", "content-type", "date", "x-good"], "fine", False))
     same(scene.gateway.metrics()["metadata_dropped_total"] - before, 8)
     with Frames(scene.gateway) as client:
         same(client.status(client.open("/t.T/Answer", envelope(order(metadata=entries, code=3, text="a\r\nb")))), (3, "a%0D%0Ab"))

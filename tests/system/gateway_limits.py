@@ -87,10 +87,10 @@ def flood(sock, data):
 @case
 def large_headers(scene):
     with capped(scene, limits=["headers"]) as gateway:
-        for headers in {"X-Large": "a" * 7000}, {"X-Large": "a" * 100_000}, {f"X-{i}": "" for i in range(600)}, {"Rpcnet-Hash-Key": "k" * 1025}:
+        for headers in {"X-Large": "a" * 8100}, {"X-Large": "a" * 100_000}, {f"X-{i}": "" for i in range(600)}, {"Rpcnet-Hash-Key": "k" * 1025}:
             same(post(gateway, "/echo", b"", headers)[0], 431)
         same(post(gateway, "/" + "a" * 100_000, b"")[0], 431)
-        same(post(gateway, "/echo", b"", {"X-Large": "a" * 6000})[0], 200)
+        same(post(gateway, "/echo", b"", {"X-Large": "a" * 8000})[0], 200)
         with Frames(gateway) as client:  # a few bytes stand for each repetition
             same(client.status(client.open("/echo", envelope(b""), [("x-large", "a" * 3000)] * 2000))[0], 8)
             same(client.status(client.open("/echo", envelope(b"")))[0], 0)
@@ -108,8 +108,11 @@ def large_messages(scene):
         with connect(gateway) as sock:
             sock.sendall(HEAD + b"Transfer-Encoding: chunked\r\n\r\nfffffff\r\n" + bytes(MOST + 1))
             same(sock.recv(12), b"HTTP/1.1 429")
-        for error in failure(ch.unary_unary("/t.T/Answer"), order(bytes=MOST + 1)), failure(ch.unary_stream("/t.T/Items"), order(bytes=MOST + 1)):
+        for error in failure(ch.unary_unary("/t.T/Answer"), order(bytes=MEMORY // 4 + 1)), failure(ch.unary_stream("/t.T/Items"), order(bytes=MEMORY // 4 + 1)):
             check(error.code() == EXHAUSTED and "--max-message" in error.details(), error)
+        same(len(post(gateway, "/t.T/Answer", order(bytes=6_000_000))[2]), 6_000_000)
+    with scene.own("--max-message", "1MiB") as gateway:
+        same(post(gateway, "/t.T/Answer", order(bytes=2 << 20))[0], 429)
 
 
 @case
@@ -132,14 +135,14 @@ def gzip_that_inflates(scene):
 
 @case
 def floods_of_frames(scene):
-    with capped(scene, limits=["resets", "frames", "streams"]) as gateway:
+    with capped(scene, "--streams", "128", limits=["resets", "frames", "streams"]) as gateway:
         with Frames(gateway) as client:
             kept = client.open("/t.T/Hang", envelope(b"kept"))
             client.flush()
             scene.service.awaits("began kept")
             for _ in range(3000):
                 client.h2.reset_stream(client.open("/echo", envelope(b"")), 8)
-            same(client.goaway()[1], 11)
+            same(client.goaway()[1], 0)
             check("cancelled kept" not in scene.service.log(), f"the call on stream {kept} has not gone on")
         with Frames(gateway) as client:
             client.sock.sendall(frame(1, 0, 1, b"\x83"))
@@ -181,29 +184,72 @@ def slow_senders(scene):
 
 @case
 def unread_streams(scene):
-    """Two clients ask for more than the memory holds, and read nothing."""
-    def refusals_are_over(before):
-        count = gateway.limited("memory")
-        time.sleep(0.5)
-        return before < count == gateway.limited("memory")
-
-    with capped(scene, limits=["memory"]) as gateway:
-        for path, size, count in ("/t.T/Items", 60_000, 128), ("/t.T/Items", MOST, 32), ("/t.T/Answer", MOST, 32):
-            before = gateway.limited("memory")
-            with Frames(gateway) as first, Frames(gateway) as second:
-                for client in first, second:
+    """Clients ask for more than the memory holds, and read nothing. Large messages wait; first windows cannot."""
+    with capped(scene, limits=["held", "memory"]) as gateway:
+        for path, size, counts, limit in ("/t.T/Items", MOST, [16] * 2, "held"), ("/t.T/Answer", MOST, [16] * 2, "held"), ("/t.T/Items", 60_000, [128] * 2, "memory"):
+            before = gateway.limited(limit)
+            same(gateway.limited("memory"), 0)
+            with contextlib.ExitStack() as stack:
+                for count in counts:
+                    client = stack.enter_context(Frames(gateway))
                     for _ in range(count):
                         client.open(path, envelope(order(count=10**9, bytes=size)))
                     client.flush()
-                until(functools.partial(refusals_are_over, before), PATIENCE_S, f"calls of {path} with {size} bytes are refused", 0.1)
+                until(lambda limit=limit, before=before: gateway.limited(limit) > before + 4, PATIENCE_S, f"calls of {path} with {size} bytes reach the limit", 0.1)
+                if limit == "held":
+                    same(len(post(gateway, "/t.T/Answer", order(bytes=1 << 20))[2]), 1 << 20)
 
 
 @case
 def large_answers_all_arrive(scene):
-    with capped(scene, limits=[]) as gateway, channel(gateway) as ch:
-        for _ in range(2):
-            calls = [ch.unary_unary("/t.T/Answer").future(order(bytes=MOST), timeout=PATIENCE_S) for _ in range(6)]
-            same([len(call.result()) for call in calls], [MOST] * 6)
+    """They exceed the memory, and the client reads its streams one by one."""
+    with capped(scene, limits=["held"]) as gateway, channel(gateway, **{"grpc.http2.bdp_probe": 0}) as ch:
+        calls = [ch.unary_unary("/t.T/Answer").future(order(bytes=MOST), timeout=PATIENCE_S) for _ in range(20)]
+        same([len(call.result()) for call in calls], [MOST] * 20)
+        calls = [ch.unary_stream("/t.T/Items")(order(count=2, bytes=MOST), timeout=PATIENCE_S) for _ in range(16)]
+        same([sum(map(len, call)) for call in calls], [2 * MOST] * 16)
+
+
+@case
+def large_messages_of_open_streams_are_held_back(scene):
+    with capped(scene, limits=["held"]) as gateway, channel(gateway) as ch:
+        calls = [ch.stream_unary("/t.T/Count").future(iter([b"count", bytes(MOST), bytes(1 << 20)]), timeout=PATIENCE_S) for _ in range(16)]
+        until(lambda: gateway.limited("memory") or gateway.limited("held") > 4, PATIENCE_S, "messages wait")
+        time.sleep(1)  # the gateway must not take this for a deadlock
+        post(gateway, "/t.T/Open", b"count")
+        same({call.result() for call in calls}, {b"%d" % (5 << 20)})
+
+
+@case
+def lasting_calls_hold_up_no_others(scene):
+    with scene.own("--threads", "8") as gateway, channel(gateway) as ch:
+        watches = [ch.unary_stream("/t.T/Deaf")(b"watch") for _ in range(300)]
+
+        def have_begun():  # grpcio 1.51 notices a higher offer only with its next call
+            ch.unary_unary("/reverse").future(b"", timeout=0.1).exception()
+            return scene.service.log().count("began watch") == len(watches)
+
+        until(have_begun, PATIENCE_S, "all watches have begun", 0.1)
+        same(ch.unary_unary("/reverse")(b"ab", timeout=PATIENCE_S), b"ba")
+
+
+@case
+def the_window_of_a_distant_client_grows(scene):
+    class Distant(Frames):
+        def read(self):
+            super().read()
+            time.sleep(0.01 if self.h2.streams else 0.5)  # the gateway times the handshake
+
+    with scene.own() as gateway, Distant(gateway) as client:
+        post(gateway, "/t.T/Open", b"far")
+        stream = client.open("/t.T/Count", envelope(b"far"), end=False)
+        for _ in range(100):
+            if client.h2.local_flow_control_window(stream) > 600_000:
+                return
+            while client.h2.local_flow_control_window(stream) > 16_005:
+                client.h2.send_data(stream, envelope(bytes(16_000)))
+            client.read()
+        check(False, "the window stays small")
 
 
 @case
@@ -335,6 +381,27 @@ def many_methods(scene):
                 service.process.terminate()
                 service.wait()
         same((gateway.limited("methods"), post(gateway, "/t.T/Answer", order())[0]), (1, 200))
+
+
+@LONG_CASES.append
+def stalled_calls_give_way(scene):
+    with capped(scene, limits=["held", "memory"]) as gateway, contextlib.ExitStack() as stack:
+        for _ in range(16):
+            client = stack.enter_context(Frames(gateway))
+            client.open("/t.T/Answer", envelope(order(bytes=MOST)))
+            client.flush()
+        until(lambda: gateway.metrics()["memory_bytes"] > 13 * MOST, PATIENCE_S, "the memory is full")
+        same(len(post(gateway, "/t.T/Answer", order(bytes=MOST))[2]), MOST)
+
+
+@LONG_CASES.append
+def a_batch_of_any_length_waits(scene):
+    """Its calls last, so the connection is offered more and more streams."""
+    with scene.own("--threads", "1") as gateway, channel(gateway) as ch:
+        calls = [ch.unary_unary("/t.T/Turn").future(b"batch".ljust(20_000, b"\0"), timeout=PATIENCE_S) for _ in range(5000)]
+        until(lambda: ch.unary_unary("/reverse").future(b"", timeout=0.1).code() and gateway.metrics()["open_calls"] > 3000, PATIENCE_S, "many calls are open", 0.5)
+        post(gateway, "/t.T/Open", b"batch")
+        same({call.details() or "" for call in calls}, {""})
 
 
 @LONG_CASES.append

@@ -88,6 +88,13 @@ async def turn_of_stream(requests: rpcnet.Items[bytes]) -> str:
     return await turn(await anext(requests))
 
 
+@service.stream("t.T.Count", concurrency=2)
+async def count_bytes(requests: rpcnet.Items[bytes]) -> str:
+    """Waits for the gate that its first item names."""
+    await gates[await anext(requests)].wait()
+    return str(sum([len(item) async for item in requests]))
+
+
 async def hang(name):
     say(f"began {name}")
     try:
