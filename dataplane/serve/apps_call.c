@@ -171,7 +171,7 @@ void apps_call_given_back(struct apps *a, struct app_call *c, bool may_have_run,
     return;
   }
   struct rn_status st = apps_queue_status(c, RN_REASON_APP_LOST);
-  st.has &= still_serves ? ~RN_HAS(NO_ROOM) : UINT32_MAX;
+  st.has &= still_serves ? ~(RN_HAS(NO_ROOM) | RN_HAS(NO_PLACE)) : UINT32_MAX;
   st.text = text;
   st.text_bytes = text_bytes;
   a->stats.lost++;

@@ -139,6 +139,9 @@ struct rn_status apps_queue_status(const struct app_call *c, enum rn_reason why)
   struct rn_status st = rn_reason_status(RN_REASON_APP_LOST, RN_HAS(ATTEMPTS));
   if (c->past <= PAST_GIVEN)
     st = rn_reason_status(why, RN_HAS(NOT_RUN) | (may_come_again(c, why) ? RN_HAS(NO_ROOM) : 0));
+  /* Only its dispatcher still has a stream's items, so the stream has to wait there. */
+  if (c->past <= PAST_GIVEN && why == RN_REASON_APP_LOST && c->is_stream && c->entry.no_queue)
+    st.has |= RN_HAS(NO_PLACE);
   /* A request can also end a service that has only a part of it. */
   st.has |= c->entry.no_queue && c->retry.attempts > 0 ? RN_HAS(ATTEMPTS) : 0;
   st.has |= c->past == PAST_RAN_IDEMPOTENT ? RN_HAS(IDEMPOTENT) : 0;
