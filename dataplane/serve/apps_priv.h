@@ -256,7 +256,8 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
 /* Lets calls of the methods of APP_EXPECT wait for apps.grace. Names that are taken or not allowed
  * are skipped. RN_OK, or RN_ERR_INVAL: the message is malformed. */
 int apps_method_expect(struct apps *a, const struct rn_msg *m);
-/* The attachment no longer serves its method `number`. If it only pauses, apps.grace applies. RN_OK or RN_ERR_NOENT. */
+/* The attachment no longer serves its method `number`. If it only pauses, apps.grace applies.
+ * RN_OK or RN_ERR_NOENT. */
 int apps_method_forget(struct apps *a, const struct attached *app, uint32_t number, bool pauses);
 /* The attachment no longer serves any method. apps.grace begins when it has ended. */
 void apps_method_leave(struct apps *a, const struct attached *app);

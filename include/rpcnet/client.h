@@ -364,7 +364,9 @@ struct rpcnet_call_options {
   /* For a client of a cluster: where the call may go. Default: to any worker */
   const struct rpcnet_choice *choice;
 
-  /* For a proxy: the client for which it makes this call. A node does not end the stalled uploads of a proxy, whose link may be at fault. The address 0.0.0.0 with the port 0 only says that this is a proxy. Default: none */
+  /* For a proxy: the client for which it makes this call. A node does not end the stalled uploads
+   * of a proxy, whose link may be at fault. The address 0.0.0.0 with the port 0 only says that
+   * this is a proxy. Default: none */
   const struct rpcnet_origin *origin;
 
   /* For a proxy: any number that tells its clients apart. In a node's queues, the keys of one

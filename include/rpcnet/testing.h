@@ -36,8 +36,8 @@
  * What differs from a node: there are no built-in methods and no access rules. Each direction of a
  * stream holds 64 KiB, so backpressure begins early. A call reaches its handler even if it is
  * cancelled first, unless it waits for a place of rpcnet_app_concurrency. rpcnet_app_stop gives no
- * call back, no call is retried, and a paused method is unknown. Beyond 4,096 unfinished calls, the answer is RPCNET_ANSWER_LIMIT. Without memory, the
- * process aborts. */
+ * call back, no call is retried, and a paused method is unknown. Beyond 4,096 unfinished calls, the
+ * answer is RPCNET_ANSWER_LIMIT. Without memory, the process aborts. */
 #pragma once
 #include <stdint.h>
 

@@ -213,6 +213,7 @@ bool rn_call_may_turn_back(const struct rn_call *c);
 /* Ends such a call, so that it goes to another worker. Without NOT_RUN it may have run, but can be
  * retried, and `why` is its error if it is not. */
 void rn_call_send_back(struct rn_call *c, const struct rn_status *why);
-/* Tells the dispatcher how many calls it may send. False: there is no memory for that. calls 0: it still waits, and others have got places. */
+/* Tells the dispatcher how many calls it may send. False: there is no memory for that.
+ * calls 0: it still waits, and others have got places. */
 bool rn_claim_grant(struct rn_call *c, uint32_t calls);
 void rn_claim_end(struct rn_call *c);

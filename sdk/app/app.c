@@ -333,6 +333,8 @@ static int change_method(struct rpcnet_app *app, const char *name, enum method_c
     rn_app_thread_trouble(w, "%s: the application does not serve this method", name);
     return refuse(w);
   }
+  if (how == METHOD_RESUME && rn_app_thread_is_refused(w, (uint32_t)number))
+    w->link->served[number].state = RN_SERVED_FORGOTTEN; /* asks the node again */
   if (w->state == RN_WORKER_HERE)
     (void)rn_worker_settle(w, ANSWER_MS);
   return how == METHOD_RESUME && rn_app_thread_is_refused(w, (uint32_t)number) ? refuse(w)

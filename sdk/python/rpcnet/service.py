@@ -111,20 +111,22 @@ class _Attachment:
         self._follower = self.loop.create_task(self._follow(health))
 
     async def _follow(self, health: _Health) -> None:
-        paused = set(self._unannounced)
+        paused, logged = set(self._unannounced), set[str]()
         while True:
             await asyncio.sleep(_HEALTH_POLL_S)
-            before, paused = paused, await health(list(self._handlers))
-            for name in before ^ paused:
+            for name in paused ^ await health(list(self._handlers)):
                 try:
-                    self._pause(name, name in paused)
+                    self._pause(name, name not in paused)
+                    paused ^= {name}
                 except errors.Error as error:
-                    log.error("%s", error)
+                    if name not in logged:
+                        log.error("%s", error)
+                    logged.add(name)
 
     def _pause(self, name: str, is_paused: bool) -> None:
         if name in self._unannounced:
-            self._unannounced.remove(name)
             Service._announce(self.app, self._handlers[name])
+            self._unannounced.remove(name)
         elif not self.app.pause(name, is_paused):
             raise errors.FailedPrecondition(self.app.error())
 

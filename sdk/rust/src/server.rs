@@ -189,7 +189,8 @@ impl RpcServer {
         Fut: Future<Output = Result<Resp, RpcError>> + Send + 'static,
     {
         self.register(method, move |params| {
-            let response = match is_json() {
+            // JSON has no NUL. A service may pass on its own caller's metadata with a request in bincode.
+            let response = match !params.contains(&0) && is_json() {
                 true => Err(RpcError::new(Code::Unimplemented, "Unsupported media type: the method takes bincode")),
                 false => bincode::deserialize(&params).map(&handler).map_err(RpcError::from),
             };

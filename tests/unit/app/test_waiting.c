@@ -218,6 +218,9 @@ TEST_WITH(a_paused_method_keeps_its_calls_and_stays_paused_at_a_new_node, begin_
     usleep(1000);
   }
   assert_true(node_method(fix->node, "echo") >= 0 && node_method(fix->node, "job") < 0);
+  node_refuse(fix->node, "not now");
+  assert_int_equal(rpcnet_app_pause(fix->app, "job", 0), RPCNET_ERROR);
+  node_refuse(fix->node, NULL);
   assert_int_equal(rpcnet_app_pause(fix->app, "job", 0), RPCNET_OK);
   assert_true(node_method(fix->node, "job") >= 0);
   assert_int_equal(rpcnet_app_pause(fix->app, "other", 1), RPCNET_ERROR);

@@ -18,6 +18,7 @@ from rpcnet.links import in_thread
 
 CHECK = "/grpc.health.v1.Health/Check"
 
+_CHECK_S = 30.0
 _NOT_SERVING = b"\x08\x02"  # a HealthCheckResponse
 _NEVER_PAUSED = ("grpc.health.", "grpc.reflection.", "grpc.channelz.")
 
@@ -82,5 +83,5 @@ class Health:
         services = {name: name.rpartition(".")[0] for name in methods if not name.startswith(_NEVER_PAUSED)}
         for service in sorted({"", *services.values()}):
             with contextlib.suppress(Exception):
-                await self._ask(service)
+                await asyncio.wait_for(self._ask(service), _CHECK_S)
         return {name for name, service in services.items() if self._not_serving & {"", service}}
