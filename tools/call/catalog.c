@@ -189,6 +189,11 @@ static void on_description(void *user, const struct rpcnet_answer *a) {
   e->call = 0;
   if (a->code == RPCNET_CODE_NOT_FOUND || a->code == RPCNET_CODE_UNKNOWN || e->listing->failed)
     return;
+  if (a->status == RPCNET_ANSWER_ERROR && a->code == RPCNET_CODE_UNAVAILABLE) {
+    complain(e->name, "left out: ", a->data, a->len, "");
+    e->m.absent = true;
+    return;
+  }
   FILE *to = open_memstream(&e->line, &len);
   e->listing->failed = to == NULL || !is_good(e->name, a) ||
                        !take(e->name, a->data, a->len, e->listing->form, to, &t);
@@ -205,7 +210,7 @@ static void print_entry(const struct entry *e) {
   };
   if (e->line != NULL)
     (void)fputs(e->line, stdout);
-  else if (e->listing->form == FORM_SIGNATURE)
+  else if (e->listing->form == FORM_SIGNATURE && !e->m.absent)
     (void)printf("%s%s\n", e->name, rest[e->m.kind]); /* rn_listed_next has checked the name */
 }
 
