@@ -12,6 +12,7 @@
 #define ITEMS_IN_TURN 256u
 #define SEND_RATE     10000u /* bytes a second that a connection has to bring while we wait */
 #define LATER_NS      (100 * RN_NS_PER_MS) /* librpcnet reports a deadline first, if it can */
+#define FIRST_NS      (100 * RN_NS_PER_MS) /* see awaits_message */
 #define DAY_MS        86400000u
 #define ENTRIES_MOST  (RPCNET_CONTEXT_BYTES / 4)
 
@@ -407,20 +408,29 @@ static void on_ready(void *user, struct rpcnet_stream *s) {
   rn_gw_exchange_wake(x);
 }
 
-/* The first message chooses among the versions of a typed method. Only the handler of a
- * bidirectional stream may speak before it. */
-static bool opens_with_message(const struct rn_gw_exchange *x) {
+/* Whether a stream waits for its first message, which chooses among the versions of a typed method.
+ * The handler of a bidirectional stream may speak first, so a silent client gets only a moment. */
+static bool awaits_message(struct rn_gw_exchange *x) {
   const struct rn_description *d = x->types != NULL ? x->types->typed.wire : NULL;
-  return x->sends_events || (d != NULL && !(d->takes_stream && d->gives_stream));
+  if (d == NULL || x->sends_events)
+    return x->sends_events;
+  if (!d->takes_stream || !d->gives_stream || x->in.len > 0 ||
+      x->request->length != RN_HTTP_NO_LENGTH)
+    return true;
+  if (rn_gw_now(x->loop) < x->since_ns + FIRST_NS)
+    x->resume_ns = x->since_ns + FIRST_NS;
+  return x->resume_ns != 0;
 }
 
 static void open_stream(struct rn_gw_exchange *x) {
   struct rn_http_bytes first;
   struct context context;
+  if (x->need == 0) /* else it may wait to be inflated */
+    x->resume_ns = 0;
   const enum rn_gw_input found = rn_gw_input_peek(x, &first);
   if (found == RN_GW_INPUT_NONE || (found == RN_GW_INPUT_PART && is_held_back(x)))
     return;
-  if (found == RN_GW_INPUT_PART && opens_with_message(x)) {
+  if (found == RN_GW_INPUT_PART && awaits_message(x)) {
     await_input(x, x->sends_events || x->in.len > 0);
     return;
   }
