@@ -111,9 +111,6 @@ class TypedServer:
         served = [m for m in self._methods if getattr(getattr(self, m.attribute), "__func__", None) is not vars(generated)[m.attribute]]
         if not served:
             raise TypeError(f"{type(self).__qualname__} overrides no method of {generated.__qualname__}")
-        for m in served:
-            yield Handler(m.name, getattr(self, m.attribute), takes_stream=m.takes_stream, gives_stream=m.gives_stream, idempotent=m.idempotent, typed=m,
-                          description=self._descriptions.get(m.name))
 
         async def describe(method: bytes) -> str:
             try:
@@ -121,4 +118,8 @@ class TypedServer:
             except KeyError:
                 raise errors.NotFound("the method has no description") from None
 
+        # First, or the node would list the methods as untyped for a moment.
         yield Handler(self._describer, describe, takes_stream=False, gives_stream=False, idempotent=True)
+        for m in served:
+            yield Handler(m.name, getattr(self, m.attribute), takes_stream=m.takes_stream, gives_stream=m.gives_stream, idempotent=m.idempotent, typed=m,
+                          description=self._descriptions.get(m.name))
