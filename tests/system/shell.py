@@ -174,7 +174,7 @@ def wrong_json(s):
         s.refuses(s.plugins, ["--json", "Zoo.mirror", {**EVERYTHING, **change}], f"Zoo.mirror: request: {text}\n", 2)
     s.refuses(s.plugins, ["--json", "Zoo.sum", "1", "1.5"], "item 2: expected an integer, found a float", 2)
     s.refuses(s.plugins, ["--json", "Zoo.mirror", "{"], "not JSON", 2)
-    asked = len(wrong) + 2  # each has fetched a description
+    asked = 2 * (len(wrong) + 2)  # each has fetched a description, and has looked for another version
     until(lambda: s.plugins.total("plugins", "calls") == before + asked, PATIENCE_S, "only descriptions were asked for")
     s.refuses(s.plugins, ["--json", "Zoo.sum"], "line 3: expected an integer, found a string", 2, stdin='1\n\n"2"\n')
 
