@@ -70,6 +70,7 @@ static void dial(struct rn_at_server *s) {
 }
 
 static void judge(struct rn_at_server *s, struct rn_at_channel *ch) {
+  const uint32_t suspect_ticks = 1 + silent_most(s) / SUSPECT_PART;
   if (ch->is_retired) {
     if (s->probe.verdict == RN_AT_UNKNOWN && ch->age_ticks < YOUNG_TICKS)
       rn_at_server_give_up(s, "it answers a new connection with GOAWAY");
@@ -80,7 +81,7 @@ static void judge(struct rn_at_server *s, struct rn_at_channel *ch) {
       retire(s);
     else
       rn_at_server_give_up(s, ch->trouble);
-  } else if (ch->silent_ticks > 1 + silent_most(s) / SUSPECT_PART) {
+  } else if (ch->silent_ticks > suspect_ticks) {
     set_down(s, RN_AT_DOWN, "it does not respond");
   } else {
     rn_at_probe_step(&s->probe, ch);
@@ -88,6 +89,8 @@ static void judge(struct rn_at_server *s, struct rn_at_channel *ch) {
       s->verdict = RN_AT_SERVING;
     else if (s->probe.verdict != RN_AT_UNKNOWN)
       set_down(s, s->probe.verdict, s->probe.trouble);
+    else if (ch->age_ticks > suspect_ticks)
+      set_down(s, RN_AT_DOWN, "it has not answered reflection or its first health check yet");
   }
 }
 

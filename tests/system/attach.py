@@ -176,7 +176,8 @@ def quiet(s):
 
 def aged(s):
     """a server that limits the age of its connections loses no call"""
-    s.attach(s.server("a", options={"grpc.max_connection_age_ms": 300}).address)
+    named = ["--no-health", f"--unary={s.service}.Job", f"--stream={s.service}.Chat"]  # on a busy machine, reflection outlasts such a connection
+    s.attach(s.server("a", options={"grpc.max_connection_age_ms": 300}).address, *([] if LONG else named))
     s.reach()
     slow, end = s.call("Job", b"slow"), time.monotonic() + (10 if LONG else 1)
     while time.monotonic() < end:
@@ -245,6 +246,8 @@ def garbage(s):
         same((call.result(), [value for key, value in call.trailing_metadata() if key == "x-bin"]), (bytes(2048), [b"\0", b"\1"]))
     with contextlib.closing(Rogue(greeting=b"HTTP/1.1 400 Bad Request\r\n\r\n")) as web:
         s.launch(web.address).awaits("does not speak HTTP/2")
+    server.act = lambda _: None
+    s.launch(server.address, "--silence-timeout=1s").awaits("has not answered reflection")
 
 
 def flow(s):
