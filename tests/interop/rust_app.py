@@ -102,6 +102,7 @@ def context(rig):
         with rig.client.stream("greets") as stream:
             same((stream.metadata().metadata, stream.metadata(), stream.rest(b"hi")[0]), ({"session": b"7"}, None, [b"hi"]))
         same(rig.client.call("sum", b"[1,2]", metadata={"content-type": b"application/json"}).code, "UNIMPLEMENTED")
+        same(rig.client.call("sum", b"\xff\x02", metadata={"content-type": b"application/json"}).data, b"\x01\x01")
 
 
 def panics(rig):

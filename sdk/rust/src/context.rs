@@ -61,6 +61,15 @@ pub fn current() -> Option<Arc<Call>> {
     CURRENT.try_with(Arc::clone).ok().or_else(quick::running)
 }
 
+/// Whether the bytes are text that begins and ends as a JSON value does.
+pub fn may_be_json(bytes: &[u8]) -> bool {
+    let fits = match bytes.trim_ascii() {
+        [b'{', .., b'}'] | [b'[', .., b']'] | [b'"', .., b'"'] | b"true" | b"false" | b"null" => true,
+        other => !other.is_empty() && other.iter().all(|byte| b"0123456789+-.eE".contains(byte)),
+    };
+    fits && bytes.iter().all(|byte| *byte >= b' ' || byte.is_ascii_whitespace())
+}
+
 /// Whether the request of the running handler is JSON that the gateway has not converted.
 pub fn is_json() -> bool {
     // SAFETY: the call is valid, and a value has a NUL behind it.

@@ -1,6 +1,6 @@
 //! The server and its settings.
 
-use crate::context::is_json;
+use crate::context::{is_json, may_be_json};
 use crate::driver::{self, Ended, Order, Remote};
 use crate::handler::{Handler, Handlers, Unary};
 use crate::{Code, RpcError};
@@ -189,8 +189,8 @@ impl RpcServer {
         Fut: Future<Output = Result<Resp, RpcError>> + Send + 'static,
     {
         self.register(method, move |params| {
-            // JSON has no NUL. A service may pass on its own caller's metadata with a request in bincode.
-            let response = match !params.contains(&0) && is_json() {
+            // A service may pass on its own caller's metadata with a request in bincode.
+            let response = match may_be_json(&params) && is_json() {
                 true => Err(RpcError::new(Code::Unimplemented, "Unsupported media type: the method takes bincode")),
                 false => bincode::deserialize(&params).map(&handler).map_err(RpcError::from),
             };

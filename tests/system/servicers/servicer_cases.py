@@ -254,6 +254,8 @@ def json_calls(stage):
     errors, text = stage.probe.log().count("Traceback"), '{"text":"t\u00e9"}'.encode()
     for style in "plain", "aio", "mixed-intercepted":
         same(_post(stage, f"/probe.{style}/Unary", text, "application/json; charset=utf-8"), (200, text))
+        for method, request in itertools.product(("Unary", "Chat"), (b"", _note("x" * 123))):  # a service passes on its caller's metadata
+            same(stage.callers["librpcnet directly"].outcome(f"/probe.{style}/{method}", KINDS[method], [request], [("content-type", "application/json")]).responses, [request])
         for wrong in b'{"txet":"a"}', b'{"text":[]}', b"[]", b"{", b"\xff":
             status, body = _post(stage, f"/probe.{style}/Unary", wrong)
             check(status == 400 and b"probe.v1.Note" in body, f"{wrong}: {status} {body}")

@@ -44,7 +44,6 @@ class Behaviour:
         # The health service of grpcio does this: the function returns at once, and gets a callback for its responses.
         self.is_detached = self.gives_stream and not self.is_async and bool(getattr(self.function, "experimental_non_blocking", False))
 
-    @functools.cached_property
     def _for_json(self) -> Behaviour:
         other = copy.copy(self)
         other.deserialize, other.serialize = codec_for(self.path, self.deserialize, self.serialize)
@@ -61,7 +60,7 @@ class Behaviour:
 
     def run(self, call: Call, data: bytes | None, loop: asyncio.AbstractEventLoop | None = None) -> None:
         """data is None for a streaming call. A detached function needs the service's loop."""
-        context, doing = Context(self._for_json if call._is_json() else self, call, data), "calling application"
+        context, doing = Context(self._for_json() if call._is_json() else self, call, data), "calling application"
         try:
             if (request := Requests(context) if self.takes_stream else context._read()) is None:
                 context._fail(Code.UNIMPLEMENTED, self._no_request())
@@ -111,7 +110,7 @@ class Behaviour:
     # ---- in a task ----
 
     async def run_async(self, call: Call, data: bytes | None) -> None:
-        context = AsyncContext(self._for_json if call._is_json() else self, call, data)
+        context = AsyncContext(self._for_json() if call._is_json() else self, call, data)
         try:
             if self.takes_stream:
                 request = AsyncRequests(context)

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 from collections.abc import Callable
 from typing import Any
@@ -59,10 +60,13 @@ def _print(message: Any) -> bytes:
 
 
 def codec_for(path: str, deserialize: Deserializer | None, serialize: Serializer | None) -> tuple[Deserializer | None, Serializer | None]:
-    """Returns the functions for a call in JSON. A method that takes bytes, or that reads JSON itself, gets the text as it is."""
+    """Returns the functions for one call in JSON. A method that takes bytes, or that reads JSON itself, gets the text as it is.
+
+    A service may pass on its own caller's content-type with a request in protobuf. Such a call is served in protobuf.
+    """
     if deserialize is None:
         return None, serialize
-    request_class = _class_of(deserialize)
+    request_class, is_binary = _class_of(deserialize), False
 
     def as_it_is(data: bytes) -> Any:
         try:
@@ -71,8 +75,19 @@ def codec_for(path: str, deserialize: Deserializer | None, serialize: Serializer
             raise _unsupported(path) from None
 
     def converted(data: bytes) -> Any:
-        if serialize is None:  # the responses would be bytes of an unknown class
-            raise _unsupported(path)
-        return deserialize(_parse(data, request_class()))
+        nonlocal is_binary
+        try:
+            if serialize is None:  # the responses would be bytes of an unknown class
+                raise _unsupported(path)
+            return deserialize(_parse(data, request_class()))
+        except Refusal:
+            with contextlib.suppress(Exception):
+                if not data.startswith((b"{", b"[")):  # protobuf could skip these as an unknown group
+                    request, is_binary = deserialize(data), True
+                    return request
+            raise
 
-    return (as_it_is, serialize) if request_class is None else (converted, _print)
+    def encoded(response: Any) -> Any:
+        return response if serialize is None else serialize(response) if is_binary else _print(response)
+
+    return (as_it_is, serialize) if request_class is None else (converted, encoded)
