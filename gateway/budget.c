@@ -167,7 +167,7 @@ static bool end_largest(struct rn_gw_loop *l, uint64_t stalled_ns) {
 
 /* ---- turns ---- */
 
-/* Whether no older call of its connection has a large message, or waits for one in this direction. */
+/* Whether no older call of its connection has or awaits a large message in this direction. */
 static bool is_oldest(const struct rn_gw_ticket *t) {
   for (const struct rn_list *n = t->x->conn_node.prev; n != &t->x->conn->exchanges; n = n->prev) {
     const struct rn_gw_exchange *x = exchange_at(n);

@@ -23,6 +23,7 @@
 #define TLS_BYTES   (16u << 10)  /* about what OpenSSL keeps for a connection */
 #define UNSENT_MOST (1u << 20)   /* only a client that floods us with requests of TLS gets there */
 #define LINGER_NS   (2 * RN_NS_PER_S)
+#define DISCARD_NS  (120 * RN_NS_PER_S) /* for which input alone keeps a connection lingering */
 #define PROBE_NS    (50 * RN_NS_PER_MS) /* doubles each time */
 #define PROBES      8u                  /* h1.c has no more bytes to spare */
 #define GRACE_NS    (2 * RN_NS_PER_S)   /* for requests that cross the start of a drain */
@@ -342,7 +343,8 @@ static void on_event(struct rn_gw_watch *w, uint32_t events) {
     on_socket_error(c);
   else if (got == 0)
     on_eof(c);
-  c->is_moving |= c->finishing && got > 0 && c->protocol != NULL;
+  c->is_moving |= c->finishing && got > 0 && c->protocol != NULL &&
+                  rn_gw_now(c->loop) < c->used_ns + DISCARD_NS;
   if (got <= 0 || c->finishing)
     return;
   c->received += (size_t)got;

@@ -255,6 +255,8 @@ static void probe(struct rn_gw_conn *c, struct h1 *h) {
     rn_gw_conn_put(c, &VERSION[h->probed++], 1);
   else if (h->chunked && !h->x->ended)
     rn_gw_conn_put(c, "0", 1);
+  else if (h->x->responded && !h->x->ended) /* HTTP/1.0 has no such byte */
+    rn_gw_conn_doom(c);
 }
 
 static void output(struct rn_gw_conn *c) {

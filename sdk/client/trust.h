@@ -11,7 +11,7 @@ struct rn_file {
   char name[256];
 };
 
-/* Reads and cleans a PEM file of at most 4 MiB. RN_OK; or RN_ERR_SYS with the reason, name included, in
+/* Reads a PEM file of at most 4 MiB. RN_OK; or RN_ERR_SYS with the reason, name included, in
  * err_text. */
 int rn_file_read(const char *name, struct rn_file *out, char *err_text, size_t err_text_bytes);
 void rn_file_free(struct rn_file *f);

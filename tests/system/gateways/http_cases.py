@@ -89,9 +89,11 @@ def a_half_closed_client_gets_its_response(scene):
             sock.sendall(sent)
             sock.shutdown(socket.SHUT_WR)
             same((response(sock), sock.recv(1)), ((200, wanted), b""))
-    with scene.own() as gateway, connect(gateway) as sock:  # one that leaves a quiet stream is noticed, or the drain would not end
-        sock.sendall(request(b"/t.T/Items", envelope(order()) + envelope(order(sleep=3000)), b"connect+json"))
-        until(lambda: sock.recv(1000).endswith(b"\0\r\n"), PATIENCE_S, "the first item")
+    with scene.own() as gateway:  # one that leaves a quiet stream is noticed, or the drain would not end
+        for version in b"1.1", b"1.0":
+            with connect(gateway) as sock:
+                sock.sendall(request(b"/t.T/Items", envelope(order()) + envelope(order(sleep=3000)), b"connect+json").replace(b"1.1", version))
+                until(lambda sock=sock: envelope(b"\0") in sock.recv(1000), PATIENCE_S, "the first item")
 
 
 @case
