@@ -136,6 +136,8 @@ def health(s):
 def lose_server(s, number, text, *options):
     """The first server has a call of each kind when it gets the signal, and more calls wait for its slots."""
     first, second = s.server("a"), s.server("b")
+    for server in first, second:
+        server.awaits("listens")
     relay = s.attach(first.address, "--concurrency=2", *options)
     s.reach("director")
     once, again = s.call("Job", b"once", "director"), s.call("Again", b"again", "director")
@@ -156,7 +158,7 @@ def killed(s):
 
 def hangs(s):
     """the same for a server that hangs, which is attached again when it wakes"""
-    server, relay = lose_server(s, signal.SIGSTOP, "it hangs", *([] if LONG else ["--silence-timeout=5s"]))
+    server, relay = lose_server(s, signal.SIGSTOP, "it hangs", *([] if LONG else ["--silence-timeout=10s"]))
     check("it does not respond" in relay.log(), relay.log())
     before = relay.log().count(ATTACHED)
     server.process.send_signal(signal.SIGCONT)
