@@ -43,7 +43,8 @@ async def false_worker(a):
         peer = await worker.target.connect()
         await worker.ping(peer, [update(worker.id, worker.own, worker.incarnation, tags=worker.tags)], limit_s=2)
     for _ in range(600):
-        if "error" not in (await answer(a, "binary_echo")):
+        before = len(worker.calls)
+        if "error" not in (await answer(a, "binary_echo")) and any(b"binary_echo" in call for call in worker.calls[before:]):
             return worker
         await asyncio.sleep(0.1)
     check(False, "the director does not know the false worker")
@@ -114,7 +115,7 @@ async def would_be_worker(a, clients, **cluster):
     """Returns False if the director does not start. Fails if it sends calls to the client."""
     world = a.place.world
     node = world.add(f"guarded{len(world.nodes)}", tls={"ca": f"{clients}/node.crt", "require_client_cert": True},
-                     cluster={"enabled": True, **cluster}, director={"enabled": True, "routes": [{"method": "echo"}]})  # fmt: skip
+                     cluster={"enabled": True, **cluster}, director={"enabled": True, "routes": [{"method": "echo"}], "grace": "10ms"})  # fmt: skip
     args = SimpleNamespace(sockaddr=(node.place.ip4, 8080), cert=f"{clients}/node.crt", key=f"{clients}/node.key", listen=a.place.attacker_address)
     client = ForgingClient(args, "client", "worker")
     client.target.cert = f"{a.place.certs}/node.crt"
