@@ -308,14 +308,15 @@ void rn_turn_await(struct rpcnet_client *cl, struct rn_waiter *w, uint64_t until
     }
     take_turn(cl);
     pthread_mutex_unlock(&cl->lock);
-    const bool seldom = rn_client_now() - cl->left_ns >= SELDOM_NS;
+    const uint64_t begun_ns = rn_client_now();
+    const bool seldom = begun_ns - cl->left_ns >= SELDOM_NS;
     while (!w->woken && !late && !cl->closing) {
       drive(cl, w, until_ns);
       late = turn_now(cl) >= until_ns;
     }
     if (!cl->closing && cl->epoll >= 0)
       set_timer(cl, true); /* the last turn may have left work for the next one */
-    else if (!cl->closing && seldom)
+    else if (!cl->closing && (seldom || turn_now(cl) >= begun_ns + NS_PER_S))
       acknowledge(cl);
     cl->dial.shook = false;
     pthread_mutex_lock(&cl->lock);
