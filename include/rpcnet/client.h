@@ -328,7 +328,8 @@ struct rpcnet_origin {
 };
 
 /* The room for a call's metadata, hash key, trace state and the names of its origin, together.
- * Metadata of RPCNET_METADATA_BYTES always fits. */
+ * Behind a director, the names of the caller's certificate count too: up to 328 bytes. Metadata of
+ * RPCNET_METADATA_BYTES always fits. */
 #define RPCNET_CONTEXT_BYTES 8064
 
 /* Options for one call or stream. A field that is 0 or NULL has its default. All of it is copied.

@@ -45,8 +45,8 @@ struct rpcnet_metadata {
   size_t len;        /* of value */
 };
 
-/* The room for the metadata of a call, or of an answer. An entry takes the bytes of its key and its
- * value, and at most 4 more. */
+/* The room for the metadata of an answer. A call may have more: RPCNET_CONTEXT_BYTES of client.h.
+ * An entry takes the bytes of its key and its value, and at most 4 more. */
 #define RPCNET_METADATA_BYTES 6144
 
 /* ---- traces ---- */

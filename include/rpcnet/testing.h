@@ -22,7 +22,7 @@
  * Link with rpcnet-testing instead of rpcnet-app and rpcnet. It has the real code of app.h and
  * service.h, and a stand-in for the node. Its functions of client.h reach that stand-in. So a test
  * calls, streams and cancels as any client does, also with the code of rpcnet-gen. The library has
- * no functions of cluster.h.
+ * no functions of cluster.h, and never asks the option `admit`.
  *
  * Threads: setup and all handlers of a test run on one thread of the library. So a handler may
  * block while the test cancels its call, and any thread may finish a call later. Assert in the

@@ -138,6 +138,9 @@ int rpcnet_client_early(struct rpcnet_client *cl, const char *method) {
   return rpcnet_client_idempotent(cl, method);
 }
 
+/* The stand-in holds no response back. */
+void rpcnet_client_readmit(struct rpcnet_client *cl) { (void)cl; }
+
 int rpcnet_client_servers(struct rpcnet_client *cl, struct rpcnet_servers *out) {
   if (cl == NULL || out == NULL || out->size < sizeof(*out))
     return RPCNET_ERROR;
@@ -416,6 +419,17 @@ struct rpcnet_answer *rpcnet_stream_metadata(struct rpcnet_stream *s, uint32_t w
   s->ahead = NULL;
   unlock_stream(s);
   return a;
+}
+
+size_t rpcnet_stream_memory(struct rpcnet_stream *s) {
+  if (s == NULL)
+    return 0;
+  rn_test_lock();
+  size_t bytes = s->sent;
+  for (struct rn_list *n = s->items.next; n != &s->items; n = n->next)
+    bytes += RN_LIST_ENTRY(n, struct rn_test_answer, in_call)->a.len;
+  rn_test_unlock();
+  return bytes;
 }
 
 void rpcnet_stream_close(struct rpcnet_stream *s) {
