@@ -125,6 +125,7 @@ CALLS = re.compile(
 HEADER_EXCEPTIONS = {
     ("lib/util/addr.c", "arpa/inet.h"): "inet_pton and inet_ntop only convert text",
     ("lib/wire/context.h", "rpcnet/context.h"): "codes and trace contexts are the same on the wire and for users; it has no library",
+    ("lib/http/request.h", "rpcnet/client.h"): "a request has as much room for metadata as a call; it calls nothing",
     ("lib/attach/service_impl.h", "rpcnet/service.h"): "it implements that header for applications and plugins",
     ("lib/quic/path.c", "arpa/inet.h"): "ngtcp2 takes addresses as struct sockaddr",
     ("lib/quic/path.c", "netinet/in.h"): "the same",
