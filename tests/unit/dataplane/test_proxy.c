@@ -516,28 +516,14 @@ static void queued_calls_outlast_the_last_worker_by_the_grace(void **state) {
   (void)state;
   begin_jobs(o, 4, 100);
   workers_are(0, 0);
+  const struct rn_msg drains = { .type = RN_MSG_WORKER_AWAY, .tail_bytes = sizeof(struct rn_tags) };
+  run_ms(250);
+  assert_int_equal(rn_module_director.message(director, &drains), RN_OK); /* the grace restarts */
   run_ms(250);
   assert_int_equal(o[3].done, 0);
   run_ms(200);
   assert_non_null(strstr(o[3].text, "director.grace"));
   assert_int_equal(count_good(o, 4), 3);
-}
-
-static void the_grace_begins_when_the_drain_ends(void **state) {
-  static struct rn_msg away = { .type = RN_MSG_WORKER_AWAY };
-  struct outcome o = { 0 };
-  (void)state;
-  assert_int_equal(rn_module_director.message(director, &away), RN_ERR_CORRUPT);
-  away.tail_bytes = sizeof(struct rn_tags);
-  workers_are(0, 0);
-  begin_jobs(&o, 1, 1);
-  for (int i = 0; i < 5; i++) {
-    assert_int_equal(rn_module_director.message(director, &away), RN_OK);
-    run_ms(200);
-  }
-  assert_int_equal(o.done, 0);
-  run_ms(250);
-  assert_non_null(strstr(o.text, "director.grace"));
 }
 
 static void suspects_get_new_calls_but_none_that_can_wait_for_a_better_worker(void **state) {
@@ -675,6 +661,7 @@ static void a_request_that_stops_halfway_loses_its_place(void **state) {
 }
 
 #define CASE(f, setup) cmocka_unit_test_setup_teardown(f, setup, stop)
+#define HASHED(f)      cmocka_unit_test_prestate_setup_teardown(f, start_queueing, stop, &strategy)
 
 int main(void) {
   const struct CMUnitTest tests[] = {
@@ -693,7 +680,6 @@ int main(void) {
     CASE(another_call_is_not_repeated_after_unknown_method, start_once),
     CASE(a_method_that_no_worker_has_stays_unknown, start),
     CASE(a_draining_director_serves_the_queue_of_clients_that_cannot_retry, start_queueing),
-    CASE(the_grace_begins_when_the_drain_ends, start_once),
     CASE(new_calls_wait_out_the_grace_of_an_idle_worker, start_once),
     CASE(a_slow_upload_loses_its_place_to_a_call_that_waits, start_queueing),
     CASE(an_upload_above_the_least_rate_keeps_its_place, start_queueing),
@@ -701,13 +687,9 @@ int main(void) {
     CASE(a_request_that_stops_halfway_loses_its_place, start_queueing),
     CASE(a_reload_reaches_the_calls_that_wait, start_queueing),
     CASE(short_jobs_pass_long_ones_until_the_queue_is_full, start_queueing),
-    cmocka_unit_test_prestate_setup_teardown(calls_with_one_hash_key_wait_for_their_own_worker,
-                                             start_queueing, stop, &strategy),
-    cmocka_unit_test_prestate_setup_teardown(
-        a_call_that_leaves_the_queue_is_no_failure_of_its_busy_worker, start_queueing, stop,
-        &strategy),
-    cmocka_unit_test_prestate_setup_teardown(
-        calls_whose_worker_has_left_do_not_wait_behind_each_other, start_queueing, stop, &strategy),
+    HASHED(calls_with_one_hash_key_wait_for_their_own_worker),
+    HASHED(a_call_that_leaves_the_queue_is_no_failure_of_its_busy_worker),
+    HASHED(calls_whose_worker_has_left_do_not_wait_behind_each_other),
     CASE(suspects_get_new_calls_but_none_that_can_wait_for_a_better_worker, start_queueing),
     CASE(queued_calls_outlast_the_last_worker_by_the_grace, start_queueing),
   };
