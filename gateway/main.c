@@ -27,12 +27,16 @@
 #define LAST_ACCEPTS  65536u
 #define SPARE_FDS     128u /* for each thread: its clients' sockets, and connections on their way */
 #define NO_FD_WAIT_MS 10
+#define LOOK_MS       1000               /* between two looks at the files */
+#define RETRY_NS      (60 * RN_NS_PER_S) /* a certificate may not be valid yet */
 #define MAPPED_FROM   (1 << 20) /* larger buffers go back to the kernel when they are freed */
 
 struct gateway {
   struct rn_gw_options options;
   struct rn_gw_listeners listeners;
   struct rn_gw_tls tls;
+  uint64_t read_stamp, seen_stamp; /* of the files, at the last reload and the last look */
+  uint64_t look_ns, retry_ns;      /* retry_ns 0: the last reload has not failed */
   int signals, ended;
   struct rn_gw_loop *loops[RN_GW_THREADS_MOST];
   struct rn_gw_metrics metrics[RN_GW_THREADS_MOST + 1];
@@ -89,6 +93,7 @@ static void reload(struct gateway *g) {
   const struct rn_gw_options *o = &g->options;
   struct rpcnet_client *clients[RN_GW_THREADS_MOST] = { 0 };
   struct rn_gw_tls tls;
+  g->read_stamp = rn_gw_tls_stamp(o);
   bool good = rn_gw_tls_read(o, &g->tls, &tls);
   for (size_t i = 0; good && i < o->threads; i++) {
     clients[i] = rn_gw_client_open(o);
@@ -103,11 +108,25 @@ static void reload(struct gateway *g) {
   }
   rn_gw_tls_free(good ? &g->tls : &tls);
   g->tls = good ? tls : g->tls;
+  g->retry_ns = good ? 0 : rn_sys_now_ns() + RETRY_NS;
   count(g, good ? RN_GW_RELOADS : RN_GW_RELOADS_FAILED);
   if (good)
     rn_info("the certificates and keys are read again");
   else
     rn_warn("the certificates and keys in use stay");
+}
+
+/* Files have to stay the same from one look to the next, so that no half of a renewal is read. */
+static void look_at_files(struct gateway *g) {
+  const uint64_t now_ns = rn_sys_now_ns();
+  if (now_ns < g->look_ns)
+    return;
+  const uint64_t stamp = rn_gw_tls_stamp(&g->options);
+  if (stamp == g->seen_stamp &&
+      (stamp != g->read_stamp || (g->retry_ns != 0 && now_ns >= g->retry_ns)))
+    reload(g);
+  g->seen_stamp = stamp;
+  g->look_ns = now_ns + LOOK_MS * RN_NS_PER_MS;
 }
 
 static uint32_t next_signal(const struct gateway *g) {
@@ -121,7 +140,8 @@ static void serve(struct gateway *g) {
   for (size_t i = 0; i <= sockets; i++)
     fds[i] = (struct pollfd){ i < sockets ? g->listeners.of[i].fd : g->signals, POLLIN, 0 };
   for (uint32_t signo = 0; signo != SIGTERM && signo != SIGINT;) {
-    if (poll(fds, sockets + 1, -1) <= 0)
+    look_at_files(g);
+    if (poll(fds, sockets + 1, LOOK_MS) <= 0)
       continue;
     for (size_t i = 0; i < sockets; i++) {
       if (fds[i].revents != 0)
@@ -226,6 +246,7 @@ static bool start(struct gateway *g) {
     return false;
   if (o->drain_ns == UINT64_MAX)
     g->options.drain_ns = default_drain_ns(&g->listeners);
+  g->read_stamp = rn_gw_tls_stamp(o);
   if (!rn_gw_tls_read(o, &(struct rn_gw_tls){ 0 }, &g->tls) || !start_loops(g))
     return false;
   rn_gw_filter_calls();

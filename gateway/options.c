@@ -92,7 +92,8 @@ static const struct argp_option options[] = {
   { NULL, 0, NULL, 0, "Limits:", 3 },
   { "threads", OPT_THREADS, "N", 0,
     "They divide the next three limits (default: one for each core, 8 at most)", 0 },
-  { "memory", OPT_MEMORY, "SIZE", 0, "For connections and calls (default 1GiB)", 0 },
+  { "memory", OPT_MEMORY, "SIZE", 0,
+    "For connections and calls; at least 8 times --max-message for each thread (default 1GiB)", 0 },
   { "connections", OPT_CONNECTIONS, "N", 0, "At a time (default 16384)", 0 },
   { "calls", OPT_CALLS, "N", 0, "At a time (default 8192 for each thread)", 0 },
   { "streams", OPT_STREAMS, "N", 0,
@@ -114,7 +115,8 @@ static const char doc[] =
     "Takes calls of gRPC and Connect over TCP, and makes them at an rpcnet node or director.\v"
     "SERVER is NAME:PORT or ADDRESS:PORT; several that stand in for each other have commas "
     "between them. POST /kv.v1.Kv/Get calls the method kv.v1.Kv.Get. SIGHUP reads all certificates "
-    "and keys again. SIGTERM lets open calls finish. Exit status: 2 for a wrong command line, 1 "
+    "and keys again, as does a change of their files. SIGTERM lets open calls finish. Exit status: "
+    "2 for a wrong command line, 1 "
     "for other failures.\n\n"
     "Example: rpcnet-gateway --listen 127.0.0.1:9090 --allow '*' localhost:8080\n"
     "         curl --json hello localhost:9090/reverse";

@@ -7,6 +7,7 @@
 #include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cert/chain.h"
 #include "cert/pem.h"
@@ -14,6 +15,7 @@
 #include "sys/log.h"
 #include "sys/read_file.h"
 #include "util/err.h"
+#include "util/hash.h"
 
 #define SESSION_S        86400       /* from a full handshake, however often it is resumed */
 #define NAMES_BYTES_MOST (16u << 10) /* of the CAs; some clients refuse a longer list */
@@ -35,6 +37,26 @@ static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *o
 static int64_t now_s(void) { return (int64_t)(rn_sys_wall_ns() / RN_NS_PER_S); }
 
 /* ---- files ---- */
+
+uint64_t rn_gw_tls_stamp(const struct rn_gw_options *o) {
+  static const uint8_t key[16];
+  const char *const paths[] = { o->tls_cert,  o->tls_key,     o->client_ca,
+                                o->client.ca, o->client.cert, o->client.key };
+  uint64_t stamp = 0;
+  for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+    struct stat st;
+    if (paths[i] == NULL || stat(paths[i], &st) != 0 || !S_ISREG(st.st_mode))
+      continue;
+    const uint64_t facts[] = { stamp,
+                               st.st_dev,
+                               st.st_ino,
+                               (uint64_t)st.st_size,
+                               (uint64_t)st.st_mtim.tv_sec,
+                               (uint64_t)st.st_mtim.tv_nsec };
+    stamp = rn_siphash(key, facts, sizeof(facts));
+  }
+  return stamp;
+}
 
 /* Reads the certificates, or the key if certs is NULL. */
 static bool read_pem(const char *option, const char *path, STACK_OF(X509) * *certs,

@@ -14,5 +14,8 @@ struct rn_gw_tls {
 bool rn_gw_tls_read(const struct rn_gw_options *o, const struct rn_gw_tls *in_use,
                     struct rn_gw_tls *out);
 
+/* A number that changes when a file of the options is written or replaced. */
+uint64_t rn_gw_tls_stamp(const struct rn_gw_options *o);
+
 /* Connections keep their own reference to the context. */
 void rn_gw_tls_free(struct rn_gw_tls *t);

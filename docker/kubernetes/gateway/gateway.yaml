@@ -79,7 +79,7 @@ spec:
             - { name: tls, mountPath: /etc/rpcnet-gateway, readOnly: true }
             - { name: ca, mountPath: /etc/rpcnet, readOnly: true }
       volumes:
-        # Yours to make: tls.crt and tls.key. After a renewal, send SIGHUP or restart the Deployment.
+        # Yours to make: tls.crt and tls.key. The gateway notices a renewal by itself.
         - name: tls
           secret: { secretName: rpcnet-gateway-tls, defaultMode: 0440 }
         # Of the nodes' Secret only the CA, never the key.

@@ -130,8 +130,7 @@ def certificates_are_read_as_on_a_node(scene):
     def reload(gateway, said):
         seen = len(gateway.log())
         gateway.process.send_signal(signal.SIGHUP)
-        until(lambda: "certificates and keys" in gateway.log()[seen:], PATIENCE_S, gateway.log)
-        check(all(words in gateway.log()[seen:] for words in said), gateway.log())
+        until(lambda: all(words in gateway.log()[seen:] for words in said), PATIENCE_S, gateway.log)
 
     for options in ("--tls-cert", "--tls-key"), ("--cert", "--key"):
         crt, key = renew("leaf", middle[0])
@@ -142,6 +141,20 @@ def certificates_are_read_as_on_a_node(scene):
                 reload(gateway, said)
                 if "--tls-cert" in options:
                     same(post(gateway, "/reverse", b"ab")[2], b"ba")
+
+
+@case
+def a_swapped_secret_needs_no_signal(scene):
+    """Kubernetes replaces a symbolic link."""
+    live, fresh = Path(scene.world.work, "live"), Path(scene.world.work, "fresh")
+    for link in live, fresh:
+        run("tools/certs", f"{link}.data")
+        link.symlink_to(f"{link}.data")
+    with scene.own("--tls-cert", live / "node.crt", "--tls-key", live / "node.key", "--threads", "1", tls=True) as gateway:
+        fresh.rename(live)
+        until(lambda: "read again" in gateway.log(), PATIENCE_S, gateway.log)
+        gateway.ca = live / "node.crt"
+        same(post(gateway, "/reverse", b"ab")[2], b"ba")
 
 
 @case
