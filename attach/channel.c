@@ -15,6 +15,7 @@
 #define WINDOW_BYTES (512u << 10) /* of each response */
 #define UNSENT_BYTES (128u << 10) /* of a request, beyond which its caller waits */
 #define KEPT_BYTES   (1u << 20)   /* of a stream's earlier messages, for another attempt */
+#define LIST_BYTES   (64u << 10)  /* nghttp2 ends the connection at a longer header */
 #define HEAD_BYTES   (1u << 20)   /* more than any metadata needs */
 
 static bool has_failed(const struct rn_at_channel *ch) { return ch->trouble[0] != '\0'; }
@@ -241,6 +242,10 @@ static int before_frame(nghttp2_session *session, const nghttp2_frame *frame, vo
   struct rn_at_stream *s = nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
   if (s != NULL && frame->hd.type == NGHTTP2_HEADERS)
     s->offset = ch->written_bytes + ch->out.len;
+  else if (frame->hd.type == NGHTTP2_GOAWAY &&
+           frame->goaway.error_code == NGHTTP2_COMPRESSION_ERROR)
+    fail(ch, "one of its responses had a header or an error text above 64 KiB, or invalid HPACK",
+         "");
   else if (frame->hd.type == NGHTTP2_GOAWAY) /* only nghttp2 sends one, after an error */
     fail_for_garbage(ch, nghttp2_http2_strerror(frame->goaway.error_code));
   return 0;
@@ -252,6 +257,7 @@ static void open_session(struct rn_at_channel *ch) {
   static const nghttp2_settings_entry settings[] = {
     { NGHTTP2_SETTINGS_ENABLE_PUSH, 0 },
     { NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, WINDOW_BYTES },
+    { NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, LIST_BYTES },
   };
   nghttp2_session_callbacks *calls = NULL;
   nghttp2_option *option = NULL;

@@ -1,6 +1,7 @@
 /* attach/head.c */
 #include "attach/head.h"
 
+#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
@@ -28,15 +29,13 @@ static void add(struct rn_at_head *h, const char *name, const char *value) {
   add_bytes(h, name, value, strlen(value));
 }
 
-/* False: the value is not printable ASCII, and is left out. HTTP/2 forbids spaces at its ends. */
+/* False: the value has a control character, and is left out. HTTP/2 forbids blanks at its ends. */
 static bool add_untrusted(struct rn_at_head *h, const char *name, const char *value, size_t len) {
-  for (size_t i = 0; i < len; i++) {
-    if (value[i] < ' ' || value[i] > '~')
-      return false;
-  }
-  for (; len > 0 && value[0] == ' '; len--)
+  if (!nghttp2_check_header_value((const uint8_t *)value, len))
+    return false;
+  for (; len > 0 && isblank((unsigned char)value[0]); len--)
     value++;
-  while (len > 0 && value[len - 1] == ' ')
+  while (len > 0 && isblank((unsigned char)value[len - 1]))
     len--;
   add_bytes(h, name, value, len);
   return true;

@@ -115,6 +115,7 @@ static bool run(struct program *p) {
     if (now_ns >= p->tick_ns) {
       p->tick_ns = now_ns + RN_AT_TICK_MS * RN_NS_PER_MS;
       rn_at_server_tick(&p->server);
+      rn_at_relay_tick(&p->relay);
       rn_at_node_tick(&p->node);
     }
     rn_at_server_step(&p->server);

@@ -94,7 +94,11 @@ static void try_again(struct relayed *c) {
   c->stream.end = RN_AT_OPEN;
   rn_at_reply_clear(&c->stream.reply);
   rn_list_push_back(&c->relay->waiting, &c->in_waiting);
-  if (++c->refusals >= REFUSALS_MOST && server->verdict == RN_AT_SERVING)
+  if (++c->refusals == 1 || server->verdict != RN_AT_SERVING)
+    return;
+  if (c->refusals < REFUSALS_MOST) /* cancelled calls may still count against its limit */
+    rn_at_server_renew(server);
+  else
     rn_at_server_give_up(server, "it refuses streams");
 }
 
@@ -159,6 +163,12 @@ void rn_at_relay_step(struct rn_at_relay *r) {
     start(RN_LIST_ENTRY(take_first(&r->waiting), struct relayed, in_waiting));
   while (!rn_list_empty(&r->news))
     advance(RN_LIST_ENTRY(take_first(&r->news), struct relayed, stream.in_news));
+}
+
+void rn_at_relay_tick(struct rn_at_relay *r) {
+  if (!rn_list_empty(&r->waiting) && r->server->verdict == RN_AT_SERVING && !can_start(r) &&
+      r->server->current->trouble[0] == '\0')
+    rn_at_server_renew(r->server);
 }
 
 bool rn_at_relay_is_due(const struct rn_at_relay *r) {

@@ -26,5 +26,9 @@ void rn_at_relay_init(struct rn_at_relay *r, struct rn_at_server *server);
  * node, so detach first. */
 void rn_at_relay_step(struct rn_at_relay *r);
 
+/* Call this every RN_AT_TICK_MS. If calls wait for the server's limit of streams, which holds for
+ * each connection, they get a further one. */
+void rn_at_relay_tick(struct rn_at_relay *r);
+
 /* Whether another step is due at once. */
 bool rn_at_relay_is_due(const struct rn_at_relay *r);

@@ -27,7 +27,7 @@ static void set_down(struct rn_at_server *s, enum rn_at_verdict verdict, const c
   (void)snprintf(s->trouble, sizeof(s->trouble), "%s", why);
 }
 
-static void retire(struct rn_at_server *s) {
+void rn_at_server_renew(struct rn_at_server *s) {
   rn_at_probe_reset(&s->probe, s->options);
   s->current = NULL;
   if (s->verdict == RN_AT_SERVING)
@@ -36,7 +36,8 @@ static void retire(struct rn_at_server *s) {
 
 void rn_at_server_give_up(struct rn_at_server *s, const char *why) {
   set_down(s, RN_AT_DOWN, why);
-  retire(s);
+  rn_at_server_renew(s);
+  s->dial_trouble[0] = '\0';
   s->dials_left = s->address_idx = s->address_count = 0;
 }
 
@@ -75,12 +76,14 @@ static void judge(struct rn_at_server *s, struct rn_at_channel *ch) {
     if (s->probe.verdict == RN_AT_UNKNOWN && ch->age_ticks < YOUNG_TICKS)
       rn_at_server_give_up(s, "it answers a new connection with GOAWAY");
     else
-      retire(s);
+      rn_at_server_renew(s);
   } else if (ch->trouble[0] != '\0') {
+    if (ch->is_greeted || s->dial_trouble[0] == '\0')
+      memcpy(s->dial_trouble, ch->trouble, sizeof(s->dial_trouble));
     if (!ch->is_greeted && ++s->address_idx < s->address_count)
-      retire(s);
+      rn_at_server_renew(s);
     else
-      rn_at_server_give_up(s, ch->trouble);
+      rn_at_server_give_up(s, s->dial_trouble);
   } else if (ch->silent_ticks > suspect_ticks) {
     set_down(s, RN_AT_DOWN, "it does not respond");
   } else {

@@ -18,6 +18,7 @@ struct rn_at_server {
   uint32_t dials_left;           /* in this tick */
   uint32_t address_idx, address_count;
   struct rn_addr addresses[RN_AT_ADDRESSES_MOST];
+  char dial_trouble[RN_AT_TROUBLE_BYTES]; /* of the first address: unusable ones come last */
   struct rn_at_probe probe;
   char trouble[RN_AT_TEXT_BYTES]; /* why it is down */
 };
@@ -27,6 +28,9 @@ void rn_at_server_init(struct rn_at_server *s, const struct rn_at_options *optio
 
 /* Updates the verdict after events of the channels. */
 void rn_at_server_step(struct rn_at_server *s);
+
+/* Makes another channel for new calls, as after GOAWAY. */
+void rn_at_server_renew(struct rn_at_server *s);
 
 /* Takes the server for down, until a new channel shows otherwise. Open streams go on. */
 void rn_at_server_give_up(struct rn_at_server *s, const char *why);

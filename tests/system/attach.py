@@ -80,6 +80,8 @@ def context(s):
     trace, sent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", [("x-a", "1"), *(("x-b-bin", b"\0\xff\n"[:n]) for n in range(4)), ("x-a", "2")]
     seen = ast.literal_eval(s.call("Look", metadata=[*sent, ("traceparent", trace), ("rpcnet-caller-name", "dns:admin")]).result().decode())
     same(([entry for entry in seen if entry[0].startswith(("x-", "rpcnet-caller-name"))], dict(seen)["traceparent"][:36]), (sent, trace[:36]))
+    said = s.client(s.cluster.workers[0]).call(f"{s.service}.Look", metadata={"x-city": "\tTromsø\tNO "})
+    same(dict(ast.literal_eval(said.decode()))["x-city"], "Tromsø\tNO")
     with contextlib.suppress(rpcnet.InvalidArgument):
         check(False, s.client(s.cluster.workers[0]).call(f"{s.service}.Look", metadata={"x-a": "1\r\nx-b: 2"}))
     requests = queue.Queue()
@@ -196,13 +198,12 @@ def never_accepted(s):
             server.close()
             request.raw(goaway(max(min(held) - 2, 0)))
 
-    server, relay = s.rogue(echo, "--silence-timeout=1h", streams=1)
+    server, relay = s.rogue(echo, "--silence-timeout=1h")
     s.reach("director")
     server.act = lambda request: request.raw(goaway(max(request.id - 2, 0))) if request.connection < request.body[5] else echo(request)
     same([call.result() for call in [s.call("Job", b"\1", "director") for _ in range(8)]], [b"\1"] * 8)
     same((list(s.stream("Chat", [b"\2", b"more"], "director")), "detached" in relay.log()), ([b"\2", b"more"], False))
-    server.streams = 100
-    server.act = lambda request: echo(request) if request.connection > 2 else request.h2.reset_stream(request.id, 7)
+    server.act = lambda request: echo(request) if request.connection > 3 else request.h2.reset_stream(request.id, 7)
     same((s.call("Job", b"refused", "director").result(), "it refuses streams" in relay.log()), (b"refused", True))
     for way, worker in ("direct", 0), ("director", 0), ("director", 1):
         server.act, held = stop, []
@@ -212,6 +213,15 @@ def never_accepted(s):
         same((call.result(), list(chat)), (b"moved", [b"1", b"2"]))
     until(lambda: server.events["RemoteSettingsChanged"] > 1, PATIENCE_S, "the quiet connection is probed")
     same(server.events["PingReceived"], 0)
+
+
+def few_streams(s):
+    """open calls that use up the server's limit of streams hold up no other call"""
+    server, _ = s.rogue(lambda request: request.body[5:] or echo(request), streams=1)
+    s.reach()
+    before, held = server.events["StreamEnded"], [s.call("Job", b"held") for _ in range(2)]
+    until(lambda: server.events["StreamEnded"] == before + 2, PATIENCE_S, "both calls reach the server")
+    same((s.call("Job").result(), [call.done() for call in held]), (b"", [False, False]))
 
 
 def garbage(s):
@@ -234,6 +244,7 @@ def garbage(s):
         ("RESOURCE_EXHAUSTED", "--max-message", lambda r: r.respond(envelope(bytes(2049)))),
         ("RESOURCE_EXHAUSTED", "--max-message", lambda r: r.respond(envelope(gzip.compress(bytes(10**6)), 1), zipped)),
         ("RESOURCE_EXHAUSTED", "more metadata", lambda r: r.respond(good, [*HEAD, ("x-a", "a" * 4000)], [*GOOD, ("x-b", "b" * 4000)])),
+        ("UNAVAILABLE", "above 64 KiB", lambda r: r.raw(b"\0\0\7\1\0" + r.id.to_bytes(4) + b"\0\1x\x7f\xff\xff\4")),  # how such a header begins
         ("UNAVAILABLE", "invalid HTTP/2", lambda r: r.raw(b"\xff" * 100)),
     ):
         server.act = act
@@ -291,5 +302,5 @@ def cost(s):
         check(0 < ours <= gateway, "rpcnet-attach takes more")
 
 
-USUAL, SLOW = [command_line, without_reflection, context, redeployed, health, killed, hangs, aged, never_accepted, garbage, flow], [quiet, cost]
+USUAL, SLOW = [command_line, without_reflection, context, redeployed, health, killed, hangs, aged, never_accepted, few_streams, garbage, flow], [quiet, cost]
 sys.exit(run_cases(choose(USUAL + SLOW if LONG else USUAL, SLOW)))
