@@ -213,3 +213,13 @@ TEST(two_queues_share_an_index) {
     assert_int_equal(both[0].count + both[1].count, all.share->used);
   }
 }
+
+TEST(a_job_above_the_deadline_is_not_planned_for) {
+  begin(100);
+  come("a", 0, 2000 * MS);
+  times.slow_ns = 1500 * MS;
+  pass(1100 * MS);
+  assert_int_equal(rn_overload_prospect(&times, waiters, rn_wheel_now(&wheel)), RN_FITS_QUICK);
+  times.slow_ns = 60000 * MS;
+  assert_int_equal(rn_overload_prospect(&times, waiters, rn_wheel_now(&wheel)), RN_FITS_LONG);
+}
