@@ -1,6 +1,6 @@
 /* dataplane/serve/apps_describe.c: answers for a service's describer from the annex of one of its
  * threads (attach/annex.h), because all of them may be in handlers. The schema of a method comes
- * from there too. Each attachment has its own, so a call is checked only when it is given to one. */
+ * from there too. Each attachment has its own, so a call is checked when it is given to one. */
 #include "dataplane/serve/apps_priv.h"
 #include "rpc/describe.h"
 

@@ -23,6 +23,7 @@
 
 #define ASKED_ALIKE  4u /* of the workers that announce the same methods */
 #define ASKED_MOST   512u
+#define ERROR_PREFIX "Stream error: " /* the fan-out puts it before a worker's text */
 #define CALLS        64u
 #define ASKS         2048u
 #define ANSWER_BYTES (8u << 20) /* of all workers together */
@@ -136,6 +137,10 @@ struct answer {
   size_t len;
 };
 
+static bool begins(const struct answer *a, const char *start) {
+  return a->len >= strlen(start) && memcmp(a->bytes, start, strlen(start)) == 0;
+}
+
 /* Reads the next entry of what the fan-out has encoded. False: there is none. */
 static bool next_answer(struct rn_bin_reader *r, struct answer *out) {
   const struct rn_bin_str id = rn_bin_str(r);
@@ -145,6 +150,10 @@ static bool next_answer(struct rn_bin_reader *r, struct answer *out) {
   out->good = rn_bin_u32(r) == 0;
   out->len = (size_t)rn_bin_u64(r);
   out->bytes = (const char *)rn_bin_take(r, out->len);
+  if (r->err == RN_OK && !out->good && begins(out, ERROR_PREFIX)) {
+    out->bytes += strlen(ERROR_PREFIX);
+    out->len -= strlen(ERROR_PREFIX);
+  }
   return r->err == RN_OK;
 }
 
@@ -157,7 +166,10 @@ static struct rn_bin_reader answers(const uint8_t *all, size_t len) {
 /* Whether the error says nothing about the worker's methods. */
 static bool is_silence(const struct answer *a) {
   const enum rpcnet_code code = a->good ? RPCNET_CODE_OK : rn_code_of_text(a->bytes, a->len);
-  return code == RPCNET_CODE_DEADLINE_EXCEEDED || code == RPCNET_CODE_UNAVAILABLE;
+  if (code == RPCNET_CODE_UNKNOWN) /* a describer's error may have any other text */
+    return begins(a, "Response too large") || begins(a, "Context too large") ||
+           begins(a, "Invalid ");
+  return !a->good && code != RPCNET_CODE_UNIMPLEMENTED && code != RPCNET_CODE_PERMISSION_DENIED;
 }
 
 /* ---- the list ---- */
@@ -262,9 +274,9 @@ static void reply_none(struct rn_call *c, struct rn_bin_reader r) {
     else if (!rn_describe_says_unknown(a.bytes, a.len))
       has_plain = true;
   }
-  if (has_plain)
+  if (has_plain && !has_silent)
     rn_rpc_describe_none(c, "No description: the workers of the method's route have none");
-  else if (has_unlisted)
+  else if (has_unlisted && !has_plain)
     rn_rpc_describe_none(c, RN_DESCRIBE_UNKNOWN
                          ", or its workers use the Rust crate or deny " RN_DESCRIBE_METHOD);
   else if (has_silent)
@@ -307,6 +319,24 @@ static void ask_for_lists(struct describe *d, struct rn_call *c) {
     reply_list(d, c, NULL, 0);
 }
 
+static void ask_about(struct describe *d, struct rn_call *c, const char *method, size_t len) {
+  const uint32_t place = rn_director_route(d->director, method, len);
+  const bool has_gone = rn_director_gone_ns(d->director, place, method, len) != 0;
+  bool is_announced = false;
+  /* Workers do not announce their versions, so the search for one asks all. */
+  choose(d, place, rn_bal_key(method, len), rn_rpc_schema(c) != 0 ? ASKED_MOST : ASKED_ALIKE);
+  for (uint32_t i = 0; i < d->chosen_count; i++)
+    is_announced |= has_offer(d->chosen[i]);
+  if (!is_announced && !has_gone) /* a service takes calls before gossip tells of it */
+    choose(d, place, 0, ASKED_ALIKE);
+  if (d->chosen_count > 0)
+    rn_rpc_describe_pass(c, &d->route.handler);
+  else if (has_gone) /* its calls wait, so it must not seem to lack types */
+    rn_call_refuse(c, "Connection error: the workers of the method have gone");
+  else
+    rn_rpc_describe_unknown(c);
+}
+
 static void on_request(struct rn_call *c, const uint8_t *params, size_t len) {
   struct describe *d = RN_LIST_ENTRY(rn_call_handler(c), struct describe, handler);
   const char *method = (const char *)params;
@@ -320,16 +350,7 @@ static void on_request(struct rn_call *c, const uint8_t *params, size_t len) {
   } else if (!rn_rpc_describe_may(c, method, len)) {
     rn_rpc_describe_unknown(c);
   } else {
-    /* Workers do not announce their versions, so the search for one asks all. */
-    choose(d, rn_director_route(d->director, method, len), rn_bal_key(method, len),
-           rn_rpc_schema(c) != 0 ? ASKED_MOST : ASKED_ALIKE);
-    if (d->chosen_count > 0)
-      rn_rpc_describe_pass(c, &d->route.handler);
-    else if (rn_director_gone_ns(d->director, rn_director_route(d->director, method, len), method,
-                                 len) != 0) /* its calls wait, so it must not seem to lack types */
-      rn_call_refuse(c, "Connection error: the workers of the method have gone");
-    else
-      rn_rpc_describe_unknown(c);
+    ask_about(d, c, method, len);
   }
 }
 

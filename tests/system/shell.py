@@ -131,6 +131,7 @@ def director(s):
     s.gives(s.director, ["Zoo.mirror", EVERYTHING], [EVERYTHING])
     for method in "Zoo.nothing", "Gone.x", "Greeting.greet", "echo":
         s.refuses(s.director, ["--describe", method], "No description")
+    s.refuses(s.director, ["--describe", "Zoo.nothing"], "there is no such method")
     until(lambda: s.director.total("describe", "asked"), PATIENCE_S, "it is counted")
 
 
