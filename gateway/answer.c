@@ -7,6 +7,7 @@
 #include "gateway/exchange.h"
 #include "wire/rpc.h"
 
+#define ALIVE_NS    (15 * RN_NS_PER_S)
 #define TEXT_BYTES  2048u
 #define WRONG_MEDIA "Unsupported media type" /* how a service's error begins that stands for 415 */
 
@@ -278,4 +279,15 @@ void rn_gw_answer_item(struct rn_gw_exchange *x, const struct rpcnet_answer *fro
     rn_gw_answer_head(x, from);
   else if (was_empty)
     x->conn->protocol->resume(x);
+}
+
+void rn_gw_answer_keep_alive(struct rn_gw_exchange *x) {
+  static const char comment[] = ":\n";
+  const uint64_t now_ns = rn_gw_now(x->loop);
+  if (x->out.len == 0 && x->resume_ns != 0 && now_ns >= x->resume_ns) {
+    rn_gw_buffer_put(x->conn, &x->out, comment, sizeof(comment) - 1);
+    x->conn->protocol->resume(x);
+  }
+  if (x->out.len > 0 || x->resume_ns == 0)
+    x->resume_ns = now_ns + ALIVE_NS;
 }

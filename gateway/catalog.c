@@ -196,7 +196,8 @@ static void take_method(struct rn_gw_loop *l, const struct rn_listed *line) {
   m->absent = line->absent;
   m->listed = !line->absent;
   m->doubted = false;
-  l->catalog.has_services = l->catalog.has_services || (m->listed && (m->typed || is_of_service(m->name)));
+  l->catalog.has_services =
+      l->catalog.has_services || (m->listed && (m->typed || is_of_service(m->name)));
 }
 
 static void take_list(struct rn_gw_loop *l, const char *list, size_t len) {
@@ -291,7 +292,8 @@ void rn_gw_catalog_init(struct rn_gw_catalog *c) {
 
 /* A typed service may have methods without a description. */
 static bool says_none(const struct rpcnet_answer *a) {
-  return a->code == RPCNET_CODE_NOT_FOUND || a->code == RPCNET_CODE_UNKNOWN;
+  return (a->code == RPCNET_CODE_NOT_FOUND || a->code == RPCNET_CODE_UNKNOWN) &&
+         !rn_describe_says_unknown(a->data, a->len);
 }
 
 /* Notes the answer to q. Returns its types, with one count; NULL: it has none. */
@@ -318,7 +320,10 @@ static struct rn_gw_types *take_types(struct rn_gw_method *m, struct rn_gw_quest
 static void on_description(void *user, const struct rpcnet_answer *a) {
   struct rn_gw_method *m = user;
   struct rn_gw_types *t = take_types(m, &m->description, a);
-  m->is_away = rn_gw_says_away(a);
+  const bool has_left = rn_describe_says_unknown(a->data, a->len);
+  m->is_away = has_left || rn_gw_says_away(a);
+  if (has_left && !m->listed && m->types == NULL) /* it is as unknown as any other method */
+    m->typed = false;
   /* The workers may have left since the list was made. Their successors will be typed too. */
   if (t != NULL) {
     rn_gw_types_release(m->types);
@@ -368,7 +373,9 @@ static void on_version(void *user, const struct rpcnet_answer *a) {
   rn_gw_types_release(t);
   release_versions(&m->versions);
   m->versions = m->found;
-  m->versions.is_partial = a->status != RPCNET_ANSWER_OK && is_passing(a);
+  m->versions.is_away = rn_gw_says_away(a);
+  m->versions.is_partial =
+      a->status != RPCNET_ANSWER_OK && (is_passing(a) || rn_describe_says_unknown(a->data, a->len));
   m->versions.trouble = m->versions.is_partial ? NULL : m->search.trouble;
   m->found.count = 0;
 }
@@ -498,9 +505,11 @@ enum rn_gw_presence rn_gw_catalog_service(const struct rn_gw_loop *l, const char
   for (size_t i = place_of(c, name, len);
        i < c->count && strncmp(c->methods[i]->name, name, len) == 0; i++) {
     const struct rn_gw_method *m = c->methods[i];
-    if (m->name[len] == '.' && m->listed)
+    if (strrchr(m->name, '.') != m->name + len)
+      continue;
+    if (m->listed)
       return RN_GW_PRESENT;
-    if (m->name[len] == '.' && m->absent)
+    if (m->absent)
       found = RN_GW_ABSENT;
   }
   return found;

@@ -35,6 +35,7 @@ struct rn_gw_versions {
   struct rn_gw_types *of[RN_GW_VERSIONS];
   uint32_t count;
   uint64_t asked_ns;
+  bool is_away;        /* the service may come back, in any version */
   bool is_partial;     /* the search has met a passing failure */
   const char *trouble; /* not NULL: it has met a lasting one */
 };
@@ -112,7 +113,7 @@ void rn_gw_catalog_prefer(struct rn_gw_loop *l, const char *method, struct rn_gw
 bool rn_gw_catalog_has_ready(struct rn_gw_loop *l, uint64_t since_ns);
 bool rn_gw_catalog_has_list(struct rn_gw_loop *l, uint64_t since_ns);
 
-/* What the latest list says of the methods that begin with the service's name and a dot. */
+/* What the latest list says of the methods that have this name before their last dot. */
 enum rn_gw_presence { RN_GW_UNLISTED, RN_GW_ABSENT, RN_GW_PRESENT };
 enum rn_gw_presence rn_gw_catalog_service(const struct rn_gw_loop *l, const char *name, size_t len);
 

@@ -355,6 +355,8 @@ void rn_gw_exchange_call(struct rn_gw_exchange *x, const char *method,
     return;
   if (x->is_health && context.options.timeout_ms > RN_GW_READY_MS)
     context.options.timeout_ms = RN_GW_READY_MS;
+  if (!x->is_health && x->deadline_ns == UINT64_MAX) /* all attempts share the time */
+    x->deadline_ns = rn_gw_now(x->loop) + context.options.timeout_ms * RN_NS_PER_MS;
   if (!lend(x, params.len)) {
     rn_gw_fail_for_memory(x);
     return;
@@ -521,6 +523,8 @@ static void serve_stream(struct rn_gw_exchange *x) {
     (void)lend(x, 0);
     return;
   }
+  if (x->state == RN_GW_STREAM && x->sends_events && x->responded)
+    rn_gw_answer_keep_alive(x);
   if (x->keeps && x->responded) { /* a worker has accepted the schema */
     rn_gw_exchange_commit(x);
     on_ready(x, x->stream);

@@ -63,14 +63,14 @@ struct rn_gw_exchange {
   bool keeps;               /* `request` and `kept` stay for another attempt */
   struct rn_gw_buffer kept; /* the input that the call has taken, as it came */
   enum rn_gw_health health_told, health_heard;
-  uint32_t health_asks;
+  uint32_t health_asks, vain_searches;
 
   struct rn_gw_buffer in;
   struct rn_gw_buffer decoded; /* the first message of `in`, inflated or converted */
   bool is_decoded, input_ended, input_lost;
   bool is_taken;      /* the call has taken a message */
   bool is_blocked;    /* the stream has had no room for that message */
-  uint64_t resume_ns; /* until then it waits to be inflated, retried or checked; 0: it does not */
+  uint64_t resume_ns; /* until then it waits to be inflated, or for its next step; 0: it does not */
   bool is_deaf;       /* the server takes no more items */
   size_t owed;        /* bytes for which the client has got no credit */
   size_t need; /* the length of the message that is coming, with its envelope; 0: not known */
@@ -155,6 +155,8 @@ enum rn_gw_input rn_gw_input_peek(struct rn_gw_exchange *x, struct rn_http_bytes
 void rn_gw_answer_unary(struct rn_gw_exchange *x, const struct rpcnet_answer *a);
 void rn_gw_answer_head(struct rn_gw_exchange *x, const struct rpcnet_answer *a);
 void rn_gw_answer_item(struct rn_gw_exchange *x, const struct rpcnet_answer *a);
+/* Keeps a quiet stream of events open through proxies, and sets resume_ns. */
+void rn_gw_answer_keep_alive(struct rn_gw_exchange *x);
 void rn_gw_answer_end(struct rn_gw_exchange *x, const struct rpcnet_answer *a);
 void rn_gw_refuse(struct rn_gw_exchange *x, const struct rn_http_refusal *why);
 void rn_gw_fail(struct rn_gw_exchange *x, enum rn_reason why);

@@ -4,6 +4,7 @@
 #include <zlib.h>
 
 #include "gateway/exchange.h"
+#include "gateway/upstream.h"
 
 #define GZIP_OR_ZLIB (MAX_WBITS + 32)
 #define USUAL_RATIO  32u
@@ -82,6 +83,8 @@ static bool encode(const struct rn_gw_types *t, struct rn_http_bytes json, struc
 static bool try_versions(struct rn_gw_exchange *x, struct rn_http_bytes json,
                          struct rn_message *out, struct rpcnet_why *why) {
   const struct rn_gw_versions *v = rn_gw_catalog_versions(x->loop, x->request->method, x->fresh_ns);
+  const uint64_t now_ns = rn_gw_now(x->loop);
+  x->resume_ns = 0;
   if (v == NULL) {
     x->awaited_ns = 0;
     rn_gw_exchange_await_catalog(x);
@@ -91,7 +94,11 @@ static bool try_versions(struct rn_gw_exchange *x, struct rn_http_bytes json,
     if (v->of[i]->typed.schema != x->schema && encode(v->of[i], json, out, why))
       rn_gw_use_types(x, v->of[i]);
   }
-  return true;
+  if (out->data != NULL || !v->is_away || now_ns - x->since_ns >= RN_GW_CONNECT_MS * RN_NS_PER_MS)
+    return true;
+  x->fresh_ns = now_ns + 1;
+  x->resume_ns = x->fresh_ns + RN_GW_FRESH_NS;
+  return false;
 }
 
 static bool convert(struct rn_gw_exchange *x, struct rn_http_bytes json) {

@@ -2,7 +2,8 @@
 #include "gateway/exchange.h"
 
 /* Of a stream. Flow control lets far less leave before a worker has accepted it. */
-#define KEPT_BYTES (1u << 20)
+#define KEPT_BYTES    (1u << 20)
+#define VAIN_SEARCHES 32u /* for a description, while workers refuse the call */
 
 void rn_gw_use_types(struct rn_gw_exchange *x, struct rn_gw_types *t) {
   x->schema = t->typed.schema;
@@ -45,7 +46,8 @@ void rn_gw_retry_keep(struct rn_gw_exchange *x) {
 bool rn_gw_retry_begin(struct rn_gw_exchange *x, const struct rpcnet_answer *a) {
   const uint64_t own = rn_schema_of_refusal(a->code, a->details, a->details_len);
   const uint64_t now_ns = rn_gw_now(x->loop);
-  if (own == 0 || x->responded)
+  const bool is_idempotent = x->types != NULL && x->types->typed.wire->idempotent;
+  if (own == 0 || x->responded || (a->may_have_run != 0 && !is_idempotent))
     return false;
   if (x->form->codec == RN_HTTP_PROTO) {
     rn_gw_failf(x, RN_REASON_GATEWAY_CONTENT_TYPE, 415,
@@ -74,9 +76,10 @@ bool rn_gw_retry_begin(struct rn_gw_exchange *x, const struct rpcnet_answer *a) 
 static void choose_among(struct rn_gw_exchange *x, const struct rn_gw_versions *v) {
   if (v->count > 0) {
     rn_gw_use_types(x, v->of[0]);
-  } else if (v->trouble != NULL) {
+  } else if (v->trouble != NULL || ++x->vain_searches == VAIN_SEARCHES) {
     rn_gw_failf(x, RN_REASON_GATEWAY_NO_SERVER, 0,
-                "the method is typed, and the gateway cannot get its description: %s", v->trouble);
+                "the method is typed, and the gateway cannot get its description: %s",
+                v->trouble != NULL ? v->trouble : "its workers do not answer rpcnet.describe");
   } else if (!v->is_partial && !rn_schema_is_hash(x->retry.wanted)) {
     rn_gw_types_hold(&x->types, NULL);
     x->schema = x->retry.wanted;

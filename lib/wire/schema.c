@@ -12,6 +12,7 @@
 #define FNV_PRIME     UINT64_C(0x100000001b3)
 #define QUICK_RETRIES 8u
 #define PAUSE_STEP_MS 2u
+#define PAUSE_MOST_MS 100u
 
 static const char tag[] = "rpcnet.schema";
 #define TAG_BYTES (sizeof(tag) - 1)
@@ -104,5 +105,7 @@ bool rn_schema_retries(struct rn_schema_retry *r, uint64_t sent, uint64_t own, u
   r->hash_key = r->refusals > 1 ? rn_siphash(key, &seed, sizeof(seed)) : 0;
   r->wanted = (r->hash_key & 1) != 0 && rn_schema_is_hash(sent) ? sent : own;
   r->pause_ms = r->refusals > QUICK_RETRIES ? (r->refusals - QUICK_RETRIES) * PAUSE_STEP_MS : 0;
+  if (r->pause_ms > PAUSE_MOST_MS)
+    r->pause_ms = PAUSE_MOST_MS;
   return r->refusals < RN_SCHEMA_REFUSALS;
 }

@@ -14,7 +14,7 @@
 
 #define RN_SCHEMA_FIELD_BYTES   10u
 #define RN_SCHEMA_DETAILS_BYTES 21u
-#define RN_SCHEMA_REFUSALS      64u /* after which a caller gives up */
+#define RN_SCHEMA_REFUSALS      600u /* after which a caller gives up: about a minute */
 
 static inline bool rn_schema_is_hash(uint64_t schema) { return schema >> 63 != 0; }
 

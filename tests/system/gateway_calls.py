@@ -116,7 +116,7 @@ def calls_wait_across_a_redeployment(scene):
     old = "--definition", Path(scene.world.work, "saved")
     with scene.own("--threads", "1", servers=[scene.worker]) as near, scene.own("--threads", "1") as far, ThreadPoolExecutor(8) as pool:
         for version in "response", "swapped":
-            old[1].write_text(shell(scene.worker, "--list", "--json"), encoding="utf-8")
+            old[1].write_text("".join(shell(scene.worker, "--describe", "--json", f"Queued.{name}") for name in ("pay", "pay_each")), encoding="utf-8")
             for gateway in near, far:
                 pay(gateway, "Queued"), pay_each(gateway, "Queued")
             stop(service)
@@ -126,6 +126,20 @@ def calls_wait_across_a_redeployment(scene):
             service = bank(scene, scene.worker, version, "Queued")
             same({call.result() for call in calls}, {version})
         check(near.metrics()["schema_retries_total"] + far.metrics()["schema_retries_total"] > 0, "no retry is counted")
+    stop(service)
+
+
+@case
+def json_for_the_next_version_waits_for_it(scene):
+    service = bank(scene, scene.worker, "first", "Next")
+    await_listed(scene, "Next.pay")
+    with scene.own("--threads", "1") as gateway, ThreadPoolExecutor() as pool:
+        pay(gateway, "Next")
+        stop(service)
+        until(lambda: "Next.pay(" not in shell(scene.director, "--list"), PATIENCE_S, "the director knows")
+        call = pool.submit(pay, gateway, "Next", memo="new")
+        service = bank(scene, scene.worker, "request", "Next")
+        same(call.result(), "request")
     stop(service)
 
 
@@ -142,6 +156,9 @@ def two_versions_on_one_node(scene):
         # Only one version has this field.
         for memo in "a", "b", "c" * 300_000:
             same({pay(gateway, "Twin", memo=memo), pay_each(gateway, "Twin", memo=memo), pay_from_shell(scene.director, "Twin", memo=memo)}, {"request"})
+        (lines := saved.with_name("lines")).write_bytes(b"\n".join(sent := orders(2, memo="d")))
+        with lines.open() as file:
+            same(version_of(sent, shell(scene.director, "--json", "Twin.pay_each", stdin=file).splitlines()), "request")
         status, _, body = post(gateway, "/Twin/pay", orders(1, nemo="")[0])
         check(status == 400 and b"nemo" in body, body)
     stop(*services)
@@ -204,6 +221,13 @@ def twenty_services_and_a_rolling_change(scene):
 
 
 @case
+def a_handler_that_passes_a_refusal_on_runs_once(scene):
+    details = b"rpcnet.schema" + (2).to_bytes(8, "little")
+    check(b"passed on" in post(scene.gateway, "/t.T/Answer", order(code=9, text="passed on", details=details.hex()))[2], "the error is lost")
+    same(scene.gateway.metrics()["schema_retries_total"], 0)
+
+
+@case
 def an_unknown_method_waits_for_no_list(scene):
     with scene.own("--threads", "1") as gateway, channel(gateway) as ch:
         same({failure(ch.unary_unary("/t.T/Newer"), b"").code() for _ in range(30)}, {grpc.StatusCode.UNIMPLEMENTED})
@@ -212,11 +236,11 @@ def an_unknown_method_waits_for_no_list(scene):
 
 @contextlib.contextmanager
 def curl(scene, texts, *options):
-    """Yields a function that reads one event."""
+    """Yields a function that reads one event, or up to another line."""
     command = ["curl", "-sN", "--noproxy", "*", "-m", str(PATIENCE_S), *options, "-H", "Accept: text/event-stream", "--json", json.dumps(texts), f"{scene.gateway.addr}/Talk/listen"]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
         try:
-            yield lambda: b"".join(itertools.takewhile(b"\n".__ne__, process.stdout)).decode()
+            yield lambda end=b"\n": b"".join(filter(b":\n".__ne__, itertools.takewhile(end.__ne__, process.stdout))).decode()
         finally:
             process.kill()
 
@@ -239,6 +263,8 @@ def curl_reads_events_as_they_are_made(scene):
     for name, text, wanted in ("one", b"fail", "no\n\nmore"), ("two", b"\xff", "not UTF-8"):
         with curl(scene, [name]) as event:
             event()
+            if LONG and name == "one":
+                event(b":\n")  # without this comment, curl ends before the next event
             post(scene.gateway, "/Talk/say", text)
             check(wanted in json.loads(event().removeprefix("event: end\ndata: "))["error"]["message"], wanted)
         talker.awaits(f'over ["{name}"]')

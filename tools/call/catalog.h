@@ -10,7 +10,8 @@ struct rn_catalog {
   struct rpcnet_call_options context;
 };
 
-/* Gets the description of a method. context.schema chooses among its versions. In both cases rn_typed_fini follows. */
+/* Gets the description of a method. context.schema chooses among its versions. In both cases
+ * rn_typed_fini follows. */
 bool rn_catalog_find(const struct rn_catalog *c, const char *method, struct rn_typed *out);
 
 /* For a call without --json that went wrong: prints the option that the method needs, if the server

@@ -33,6 +33,7 @@ struct call {
   char input[ITEM_MAX];  /* bytes of stdin; those from input_at on have not been sent yet */
   size_t input_at, input_bytes;
   struct rn_schema_retry retry;
+  uint64_t begun_ns; /* of the first attempt */
   bool cannot_retry; /* an item has come, or the start of stdin is gone */
   bool retries;      /* a worker has refused the schema, so the call begins again */
   bool input_over;

@@ -125,6 +125,9 @@ static void print_status(const struct call *c, const struct rpcnet_answer *a) {
 static struct rpcnet_call_options with_timeout(const struct call *c) {
   struct rpcnet_call_options o = c->context;
   o.timeout_ms = c->timeout_ms != 0 ? c->timeout_ms : DEFAULT_MS;
+  const uint64_t used_ms =
+      c->retry.refusals > 0 && !c->is_stream ? (rn_sys_now_ns() - c->begun_ns) / RN_NS_PER_MS : 0;
+  o.timeout_ms = used_ms < o.timeout_ms ? o.timeout_ms - (uint32_t)used_ms : 1;
   return o;
 }
 
@@ -180,6 +183,7 @@ static void read_files(struct call *c) {
 static bool retries(struct call *c, const struct rpcnet_answer *a) {
   const uint64_t own = rn_schema_of_refusal(a->code, a->details, a->details_len);
   c->retries = c->is_json && own != 0 && !c->cannot_retry &&
+               (a->may_have_run == 0 || c->typed.wire->idempotent) &&
                rn_schema_retries(&c->retry, c->typed.schema, own, rn_sys_now_ns());
   c->cannot_retry = !c->retries;
   return c->retries;
@@ -269,6 +273,10 @@ static bool send_item(struct call *c, struct rpcnet_stream *s, const char *data,
   return !c->blocked;
 }
 
+static bool is_blank(const char *line, size_t len) {
+  return len == 0 || (len == 1 && line[0] == '\r');
+}
+
 /* Sends the next len bytes of c->input. A line that is wrong ends the call without its end marker,
  * so that the server does not take the stream for complete. */
 static bool send_line(struct call *c, struct rpcnet_stream *s, size_t len) {
@@ -281,8 +289,8 @@ static bool send_line(struct call *c, struct rpcnet_stream *s, size_t len) {
   }
   if (!c->is_json)
     return send_item(c, s, line, len);
-  const bool is_blank = len == 0 || (len == 1 && line[0] == '\r');
-  if (!is_blank && (len == ITEM_MAX || !rn_typed_request(&c->typed, line, len, &item, &why))) {
+  if (!is_blank(line, len) &&
+      (len == ITEM_MAX || !rn_typed_request(&c->typed, line, len, &item, &why))) {
     char what[32];
     snprintf(what, sizeof(what), "line %" PRIu64, c->line_count + 1);
     fail_typed(c, what, &why, EXIT_USAGE);
@@ -400,31 +408,45 @@ static void fetch_version(struct call *c, uint64_t schema) {
   c->status = c->done ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
-/* Returns how many TEXTs fit the types, up to the first that does not. */
+/* The handler may speak first, so standard input gets only a moment. */
+static bool first_line_fits(struct call *c, struct rpcnet_why *why) {
+  struct rn_message item = { 0 };
+  size_t len, used;
+  if (c->input_bytes == 0)
+    (void)poll(&(struct pollfd){ .fd = STDIN_FILENO, .events = POLLIN }, 1, SLICE_MS);
+  const bool fits = !next_line(c, &len, &used) || is_blank(c->input, len) || len == ITEM_MAX ||
+                    rn_typed_request(&c->typed, c->input, len, &item, why);
+  free(item.data);
+  return fits;
+}
+
+/* Returns the number of the first TEXT or line that does not fit the types; 0: there is none. */
 static uint32_t convert_each(struct call *c, struct rpcnet_why *why) {
+  if (c->text_count == 0)
+    return first_line_fits(c, why) ? 0 : 1;
   for (uint32_t i = 0; i < c->text_count; i++) {
     const struct rpcnet_str json = c->texts[i].bytes;
     free(c->messages[i].data);
     c->messages[i].data = NULL;
     if (!rn_typed_request(&c->typed, json.data, json.len, &c->messages[i], why))
-      return i;
+      return i + 1;
   }
-  return c->text_count;
+  return 0;
 }
 
 /* Converts each TEXT before anything is sent, for a version of the method that they fit. */
 static void convert_texts(struct call *c) {
   const uint64_t first = c->typed.schema;
   struct rpcnet_why why;
-  uint32_t good;
-  for (uint32_t n = 0; !c->done && (good = convert_each(c, &why)) < c->text_count; n++) {
+  uint32_t bad;
+  for (uint32_t n = 0; !c->done && (bad = convert_each(c, &why)) != 0; n++) {
     if (c->definition == NULL && n < VERSIONS_MOST && (n == 0 || c->typed.schema != first)) {
       fetch_version(c, c->typed.schema + 1);
       continue;
     }
     char what[32] = "request";
     if (c->typed.wire->takes_stream)
-      snprintf(what, sizeof(what), "item %u", good + 1);
+      snprintf(what, sizeof(what), "%s %u", c->text_count > 0 ? "item" : "line", bad);
     fail_typed(c, what, &why, EXIT_USAGE);
   }
   c->context.schema = c->typed.schema | (c->definition != NULL ? RN_SCHEMA_UNDESCRIBED : 0);
@@ -445,6 +467,7 @@ static void begin_again(struct call *c) {
 }
 
 static void make_call(struct call *c, struct rpcnet_client *cl) {
+  c->begun_ns = rn_sys_now_ns();
   while (!c->done) {
     (c->is_stream ? talk : call_once)(c, cl);
     if (!c->retries || rn_is_interrupted())
