@@ -70,7 +70,7 @@ bool rn_quic_has_unsent(const struct rn_quic *q);
 enum rn_quic_verdict {
   RN_QUIC_HEARD,
   RN_QUIC_DOUBTED,
-  RN_QUIC_SILENT,      /* for RN_QUIC_SILENT_NS and ten PINGs */
+  RN_QUIC_SILENT, /* for RN_QUIC_SILENT_NS and ten PINGs */
   /* The same, while another server answers this endpoint, but through a long queue. That queue may
    * be on our own link, and drop the PINGs. Calls may move, but none may fail. */
   RN_QUIC_SILENT_CONGESTED,
