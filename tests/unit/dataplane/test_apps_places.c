@@ -412,7 +412,7 @@ TEST_WITH(a_crash_fails_only_the_calls_that_the_application_has_taken, begin_wit
   assert_true(begun->code == RPCNET_CODE_UNAVAILABLE && begun->flags == 0);
   assert_int_equal(behind->flags, TURNED_BACK);
   assert_true(direct->code == RPCNET_CODE_UNAVAILABLE && direct->flags == RN_HAS(NOT_RUN));
-  assert_true(items->code == RPCNET_CODE_UNAVAILABLE && items->flags == RN_HAS(NOT_RUN));
+  assert_true(items->code == RPCNET_CODE_UNAVAILABLE && items->flags == TURNED_BACK);
 }
 
 TEST_WITH(a_direct_job_behind_a_crashed_one_goes_to_the_successor, begin_with_one_place, stop) {
