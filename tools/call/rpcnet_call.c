@@ -244,8 +244,9 @@ static bool next_line(struct call *c, size_t *len, size_t *used) {
     c->input_at = 0;
     c->cannot_retry = true;
   }
-  if (end == NULL && !c->input_over && c->input_bytes < ITEM_MAX && poll(&p, 1, 0) > 0) {
-    const ssize_t n = read(STDIN_FILENO, c->input + c->input_bytes, ITEM_MAX - c->input_bytes);
+  const size_t held = c->input_bytes;
+  if (end == NULL && !c->input_over && held < ITEM_MAX && poll(&p, 1, 0) > 0) {
+    const ssize_t n = read(STDIN_FILENO, c->input + held, ITEM_MAX - held);
     if (n < 0 && errno != EAGAIN && errno != EINTR)
       fail(c, "standard input", strerror(errno));
     c->input_over = n == 0;
