@@ -7,7 +7,6 @@ the process stays below twice its --memory. --long adds the cases that wait, and
 example: tests/system/gateway_limits.py unread_streams
 """
 import contextlib
-import functools
 import gzip
 import http.client
 import resource
