@@ -11,6 +11,8 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "util/err.h"
+
 #define IO_BYTES     (128u << 10) /* of one read or write */
 #define WINDOW_BYTES (512u << 10) /* of each response */
 #define UNSENT_BYTES (128u << 10) /* of a request, beyond which its caller waits */
@@ -156,6 +158,7 @@ static void fail(struct rn_at_channel *ch, const char *what, const char *detail)
   ch->has_changed = true;
   while (!rn_list_empty(&ch->streams)) {
     struct rn_at_stream *s = RN_LIST_ENTRY(ch->streams.next, struct rn_at_stream, in_channel);
+    RN_ASSERT(s->channel == ch);
     memcpy(s->trouble, ch->trouble, sizeof(s->trouble));
     release(s, s->offset < ch->written_bytes || s->reply.has_head ? RN_AT_LOST : RN_AT_REFUSED);
   }

@@ -118,7 +118,7 @@ static const char *take_server(struct rn_at_options *o, const char *arg) {
   if (len == 0 || len >= sizeof(o->unix_socket.sun_path))
     return "a socket's path has 1 to 107 bytes";
   o->unix_socket.sun_family = AF_UNIX;
-  memcpy(o->unix_socket.sun_path + (abstract != NULL), path, len);
+  memcpy(o->unix_socket.sun_path + (abstract != NULL), path, len + (abstract == NULL));
   o->unix_bytes = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + len + 1);
   return NULL;
 }

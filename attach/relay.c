@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "util/err.h"
+
 #define REFUSALS_MOST 3u /* of one call, before the server counts as down */
 
 struct relayed {
@@ -155,6 +157,7 @@ static bool can_start(const struct rn_at_relay *r) {
 static struct rn_list *take_first(struct rn_list *list) {
   struct rn_list *first = list->next;
   rn_list_remove(first);
+  RN_ASSERT(list->next != first);
   return first;
 }
 

@@ -574,6 +574,7 @@ static void judge(struct rn_gw_exchange *x) {
                             x->conn->protocol == &rn_gw_h2);
   x->form = r->form != NULL ? memcpy(&x->own_form, r->form, sizeof(x->own_form)) : NULL;
   x->origin = r->allowed_origin;
+  RN_ASSERT(why != NULL || r->verb == RN_HTTP_OPTIONS || r->form != NULL);
   if (x->refusal != NULL || why != NULL)
     rn_gw_refuse(x, x->refusal != NULL ? x->refusal : why);
   else if (r->verb == RN_HTTP_OPTIONS)

@@ -140,7 +140,7 @@ static bool may_ask_services(const struct rn_gw_loop *l) {
 static enum rn_gw_health status_of(const struct rn_gw_exchange *x) {
   const struct rn_gw_catalog *c = &x->loop->catalog;
   struct rn_http_bytes request = kept_request(x), name;
-  if (!rn_http_protobuf_next(&request, 1, &name))
+  if (request.data == NULL || !rn_http_protobuf_next(&request, 1, &name))
     return c->has_services || c->has_unlisted ? RN_GW_SERVING : RN_GW_NOT_SERVING;
   const enum rn_gw_presence found =
       rn_gw_catalog_service(x->loop, (const char *)name.data, name.len);

@@ -231,6 +231,7 @@ static void fill_defaults(struct rn_gw_options *o) {
     o->message_bytes = 4 * MIB;
   if (o->threads == 0)
     o->threads = default_threads(o);
+  RN_ASSERT(o->threads > 0);
   if (o->calls == 0)
     o->calls = CALLS_EACH * o->threads;
   const uint64_t quarter = rn_gw_part(o, o->memory_bytes) / 4;
