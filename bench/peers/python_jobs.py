@@ -52,7 +52,8 @@ def connect(stack: str, port: str, certs: Path) -> tuple[Caller, type[Exception]
         return partial(rpcnet.AsyncClient(f"127.0.0.1:{port}").call, "job"), rpcnet.Error
     import grpc
 
-    options = [("grpc.ssl_target_name_override", "localhost"), ("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
+    options = [("grpc.ssl_target_name_override", "localhost"), ("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1),
+               ("grpc.enable_retries", 0)]  # the load has its own tries
     channel = grpc.aio.secure_channel(f"127.0.0.1:{port}", grpc.ssl_channel_credentials((certs / "node.crt").read_bytes()), options)
     return channel.unary_unary("/Bench/job"), grpc.RpcError
 
