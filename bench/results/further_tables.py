@@ -5,7 +5,7 @@ from typing import Any
 
 from figures import count, medians, time_of
 from guide_codecs import GUIDE_CODECS
-from stored import BUSY_NS, CRATE, HERE, P50, P99, PER_BUSY, PER_CPU, WALL_RATE, Cases, Quantity, Table, octets, read, seconds
+from stored import BUSY_NS, CRATE, HERE, P50, P99, PER_BUSY, PER_CPU, TAIL, WALL_RATE, Cases, Quantity, Table, octets, read, seconds
 
 # The simulators write no commit into their files. These are the commits that made them, by the
 # start of each file's SHA-256.
@@ -171,14 +171,32 @@ def simulated_tables() -> list[Table]:
 
 JOB_WAYS = {"direct": "rpcnet", "forwarded": "with a director"}
 JOB_PEERS = {"grpcio": "grpcio", "haproxy": "HAProxy", "haproxy-tuned": "HAProxy, tuned"}
+LONG_JOBS = "bench/overload --job-ms 300 --seconds 6 --rounds 1 --only forwarded --only haproxy-tuned"
 
 
 def job_cases() -> Cases:
     return dict(read("jobs.json")["medians"])
 
 
+def by_load(name: str) -> Cases:
+    return {case if case.isalpha() else f"{case}x the capacity": ways for case, ways in read(name)["medians"].items() if case != "0.5"}
+
+
+def attach_table() -> Table:
+    method = ("A client of grpcio calls the same two servers of grpcio, with two threads each, in an open loop. Of the jobs, 80 % take 10 ms, 15 % take 50 ms "
+              "and 5 % take 250 ms, and the deadline is 1 s. With rpcnet, a call passes a gateway, a director, a worker's node and `rpcnet-attach`. "
+              "HAProxy has `leastconn` and `maxconn 2`. Tuned, it also has `timeout queue 700ms`. "
+              "Each hop that would cross a network is encrypted, so HAProxy reaches the servers with TLS, and `rpcnet-attach` without.\n\n"
+              "A round at 80 % has 580 calls, and a failed call counts as 1 s. Goodput is the share of the threads' time that went into calls which succeeded. "
+              "CPU time is that of all processes between client and servers, for each call that was offered. At these rates nearly every event wakes a process, "
+              "so a call costs much more than under full load.")
+    quantities = (P50, TAIL, Quantity("goodput_pct", "goodput", "{:.0f} %".format, True), Quantity("cpu_us", "CPU time for a call", time_of),
+                  Quantity("gateway_us", "of that, the gateway", time_of, compared=False), Quantity("attach_us", "of that, rpcnet-attach", time_of, compared=False))
+    return Table("Existing gRPC servers", "bench/attach", method, "load", by_load("attach.json"), {"rpcnet": "rpcnet"},
+                 {who: name for who, name in JOB_PEERS.items() if who != "grpcio"}, quantities)
+
+
 def job_tables() -> list[Table]:
-    cases = {case if case.isalpha() else f"{case}x the capacity": ways for case, ways in job_cases().items() if case != "0.5"}
     method = ("![Calls answered in time by offered load, for rpcnet, grpcio and HAProxy](overload.svg)\n\n"
               "Four Python threads sleep for 50 ms in each call, so the capacity is 80 calls a second. Calls come at random times from 16 connections, "
               "in an open loop, with a deadline of 500 ms. All programs share the machine, and use TLS on loopback. "
@@ -186,12 +204,14 @@ def job_tables() -> list[Table]:
               "HAProxy stands in front of grpcio, with `maxconn 2`, `leastconn` and `abortonclose`. "
               "Tuned, it also has `timeout queue 300ms`, which suits this deadline and this job.\n\n"
               "The surge is 2 s at five times the capacity, within a load of 70 %, and callers try three times. Its figure is for the calls that begin "
-              "2 s after it or later. The batch is 160 calls at once, which need 2 s and have a deadline of 2.5 s. "
-              "This run is of version 0.1.1. A call is now shed only shortly before its deadline, so failures take longer than the table says.")
+              "2 s after it or later. The batch is 160 calls at once, which need 2 s and have a deadline of 2.5 s.")
     quantities = (Quantity("goodput_pct", "answered in time, of the capacity", "{:.0f} %".format, True),
                   Quantity("failure_ms", "mean time until a call fails", "{:.0f} ms".format), Quantity("succeeded_pct", "calls that succeed", "{:.1f} %".format, True),
                   Quantity("client_lag_ms", "longest delay of the client itself", "{:.0f} ms".format, compared=False))
-    return [Table("Slow handlers under overload", "bench/overload", method, "load", cases, JOB_WAYS, JOB_PEERS, quantities)]
+    return [Table("Slow handlers under overload", "bench/overload", method, "load", by_load("jobs.json"), JOB_WAYS, JOB_PEERS, quantities),
+            Table("Jobs of more than half their deadline", LONG_JOBS, "The same with jobs of 300 ms, and a `timeout queue` of 133 ms.", "load",
+                  by_load("long-jobs.json"), {"forwarded": JOB_WAYS["forwarded"]}, {"haproxy-tuned": JOB_PEERS["haproxy-tuned"]}, quantities[:2]),
+            attach_table()]
 
 
 def tables() -> list[Table]:

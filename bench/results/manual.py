@@ -124,7 +124,8 @@ SIMULATIONS = (("farm.json", "bench/micro/balance_farm"), ("directors.json", "be
 
 
 def further_runs() -> Iterator[list[str]]:
-    for name, command in (*((part.file, part.command) for part in further_tables.OWN_PARTS), ("jobs.json", "bench/overload"), ("ports.json", "bench/ports")):
+    for name, command in (*((part.file, part.command) for part in further_tables.OWN_PARTS), ("jobs.json", "bench/overload"),
+                          ("long-jobs.json", further_tables.LONG_JOBS), ("attach.json", "bench/attach"), ("ports.json", "bench/ports")):
         run = read(name)
         yield [f"`{command}`", run["commit"], run["date"], machine(run), f"{run['rounds']} of {run['seconds']:g} s", f"{run['load_average_before']:.1f}"]
     for name, command in SIMULATIONS:
