@@ -478,6 +478,25 @@ size_t rn_context_head(uint64_t time_left_ns, size_t more, uint8_t out[RN_CONTEX
   return (size_t)(at - out) + bytes;
 }
 
+static void rare_status_put(struct writer *w, const struct rn_status *x) {
+  if ((x->has & RN_HAS(DETAILS)) != 0)
+    field_put(w, RN_FIELD_DETAILS, x->details, x->details_bytes);
+  if ((x->has & RN_HAS(NOT_RUN)) != 0)
+    field_put(w, RN_FIELD_NOT_RUN, NULL, 0);
+  if ((x->has & RN_HAS(NO_PLACE)) != 0)
+    field_put(w, RN_FIELD_NO_PLACE, NULL, 0);
+  if ((x->has & RN_HAS(BARE_ITEMS)) != 0)
+    field_put(w, RN_FIELD_BARE_ITEMS, NULL, 0);
+  if ((x->has & RN_HAS(ATTEMPTS)) != 0)
+    integer_put(w, RN_FIELD_ATTEMPTS, x->attempts);
+  if ((x->has & RN_HAS(IDEMPOTENT)) != 0)
+    field_put(w, RN_FIELD_IDEMPOTENT, NULL, 0);
+  if ((x->has & RN_HAS(NO_ROOM)) != 0)
+    field_put(w, RN_FIELD_NO_ROOM, NULL, 0);
+  if ((x->has & RN_HAS(AHEAD)) != 0)
+    field_put(w, RN_FIELD_AHEAD, NULL, 0);
+}
+
 size_t rn_status_put(const struct rn_status *x, uint8_t *out, size_t cap) {
   struct writer w = block_begin(out, cap);
   if ((x->has & RN_HAS(CODE)) != 0)
@@ -488,22 +507,8 @@ size_t rn_status_put(const struct rn_status *x, uint8_t *out, size_t cap) {
     field_put(&w, RN_FIELD_TEXT, x->text, x->text_bytes);
   if ((x->has & RN_HAS(LATENCY)) != 0)
     integer_put(&w, RN_FIELD_LATENCY, x->latency_ns / NS_PER_US);
-  if ((x->has & RN_HAS(DETAILS)) != 0)
-    field_put(&w, RN_FIELD_DETAILS, x->details, x->details_bytes);
-  if ((x->has & RN_HAS(NOT_RUN)) != 0)
-    field_put(&w, RN_FIELD_NOT_RUN, NULL, 0);
-  if ((x->has & RN_HAS(NO_PLACE)) != 0)
-    field_put(&w, RN_FIELD_NO_PLACE, NULL, 0);
-  if ((x->has & RN_HAS(BARE_ITEMS)) != 0)
-    field_put(&w, RN_FIELD_BARE_ITEMS, NULL, 0);
-  if ((x->has & RN_HAS(ATTEMPTS)) != 0)
-    integer_put(&w, RN_FIELD_ATTEMPTS, x->attempts);
-  if ((x->has & RN_HAS(IDEMPOTENT)) != 0)
-    field_put(&w, RN_FIELD_IDEMPOTENT, NULL, 0);
-  if ((x->has & RN_HAS(NO_ROOM)) != 0)
-    field_put(&w, RN_FIELD_NO_ROOM, NULL, 0);
-  if ((x->has & RN_HAS(AHEAD)) != 0)
-    field_put(&w, RN_FIELD_AHEAD, NULL, 0);
+  if ((x->has & ~(RN_HAS(CODE) | RN_HAS(OPEN_CALLS) | RN_HAS(TEXT) | RN_HAS(LATENCY))) != 0)
+    rare_status_put(&w, x);
   pass_on(&w, &x->fields, x->has, STATUS_FIELDS);
   return block_end(&w, out);
 }

@@ -53,7 +53,8 @@ static void line_up(struct rpcnet_call *c) {
 }
 
 /* Sends the next piece, or the offer. False: no room. */
-static bool push_piece(struct rpcnet_call *c, struct rn_out *o) {
+static inline __attribute__((always_inline)) bool push_piece(struct rpcnet_call *c,
+                                                             struct rn_out *o) {
   if (o->len > RN_ANNEX_UNASKED_LEAST && needs_offer(c, o))
     return push_offer(c, o);
   const uint32_t left = o->len - o->at;
