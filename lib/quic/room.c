@@ -40,7 +40,7 @@ static bool does_not_read(const struct rn_quic *q, uint32_t slot) {
 #define EVICT_PAUSE_NS UINT64_C(100000000)
 
 void rn_quic_stream_set_caller(struct rn_quic_stream *s, uint32_t key) {
-  s->caller = (uint16_t)(key % UINT16_MAX + 1);
+  s->caller = (uint16_t)(key ^ key >> 16);
   s->conn->is_proxy = true;
 }
 

@@ -227,12 +227,16 @@ static inline bool is_short_key(const uint8_t *key, uint8_t len) {
   return (ok[0] & ok[1]) == UINT64_MAX;
 }
 
+static inline bool is_head(const uint8_t *p, uint8_t type, uint8_t len) {
+  return (p[0] | p[1] << 8) == (type | len << 8);
+}
+
 /* Reads valid fields as librpcnet writes them: the trace, the time left, and metadata with short
  * keys. Returns where the first other field begins. The general loop takes three times as many
  * instructions. */
 static inline const uint8_t *usual_get(const uint8_t *p, const uint8_t *end, struct rn_context *x,
                                        uint32_t *has) {
-  if (end - p >= 2 + TRACE_BYTES && p[0] == RN_FIELD_TRACE && p[1] == TRACE_BYTES) {
+  if (end - p >= 2 + TRACE_BYTES && is_head(p, RN_FIELD_TRACE, TRACE_BYTES)) {
     memcpy(&x->trace, p + 2, TRACE_BYTES);
     *has |= RN_HAS(TRACE);
     p += 2 + TRACE_BYTES;
@@ -242,15 +246,17 @@ static inline const uint8_t *usual_get(const uint8_t *p, const uint8_t *end, str
     *has |= RN_HAS(TIME_LEFT);
     p += 2 + p[1];
   }
-  if (end - p >= 2 + 4 && p[0] == RN_FIELD_CALLER_KEY && p[1] == 4) { /* as a director goes on */
+  if (end - p >= 6 + 2 + 8 && is_head(p, RN_FIELD_CALLER_KEY, 4) && /* as a director goes on */
+      is_head(p + 6, RN_FIELD_NO_QUEUE, 0)) {
     x->caller_key = rn_wire_u32(p + 2);
-    *has |= RN_HAS(CALLER_KEY);
-    p += 2 + 4;
-  }
-  if (end - p >= 2 + 2 + 6 && p[0] == RN_FIELD_NO_QUEUE && p[1] == 0) {
-    *has |= RN_HAS(NO_QUEUE);
-    p += 2;
-    if (p[0] == RN_FIELD_CALLER_ADDR && p[1] == 6) {
+    *has |= RN_HAS(CALLER_KEY) | RN_HAS(NO_QUEUE);
+    p += 6 + 2;
+    if (is_head(p, RN_FIELD_ATTEMPTS, 1)) {
+      x->attempts = p[2];
+      *has |= RN_HAS(ATTEMPTS);
+      p += 2 + 1;
+    }
+    if (end - p >= 2 + 6 && is_head(p, RN_FIELD_CALLER_ADDR, 6)) {
       (void)addr_get(&(struct field){ .value = p + 2, .len = 6 }, &x->caller_addr);
       *has |= RN_HAS(CALLER_ADDR);
       p += 2 + 6;
