@@ -314,6 +314,25 @@ static bool narrow_all(struct rn_bal *b, const struct rn_bal_ask *ask, bool any,
   return narrow(b, &b->narrow, out);
 }
 
+/* Makes b->narrow the first untried worker that has never offered the method, if there is one. A
+ * full list of tried workers forgets the oldest, so the search then goes on behind the newest. */
+static void seek(struct rn_bal *b, const struct method *m, const struct rn_bal_ask *ask) {
+  const struct rn_bal_tried *tried = ask->tried;
+  const uint32_t last = rn_worker_set_find(b->snapshot, tried->key[tried->count - 1]);
+  uint64_t out[SET_WORDS];
+  for (uint32_t w = 0; w < SET_WORDS; w++)
+    out[w] = ~m->never[w];
+  const bool resumes = tried->count + 1 >= RN_BAL_TRIED_MAX && last < b->snapshot->count &&
+                       (out[last / 64] >> last % 64 & 1) == 0;
+  uint32_t idx = resumes ? last : 0;
+  (void)narrow_all(b, ask, false, out);
+  while (idx < b->snapshot->count && !set_has(&b->narrow, idx))
+    idx++;
+  set_clear(&b->narrow);
+  if (idx < b->snapshot->count)
+    set_add(&b->narrow, idx);
+}
+
 /* Rule 4 of balance.h. The set is empty if the call has no worker left. */
 __attribute__((noinline)) static const struct rn_bal_set *
 set_of_method(struct rn_bal *b, struct method *m, const struct rn_bal_set *set,
@@ -326,9 +345,11 @@ set_of_method(struct rn_bal *b, struct method *m, const struct rn_bal_set *set,
     return &b->narrow;
   /* A worker's own answer tells the client that the method is unknown, or us that it is back. A
    * worker that has had the method keeps the call while its application restarts. */
-  if (ask->tried != NULL && ask->tried->count > 0)
-    return &b->narrow;
-  return narrow_all(b, ask, false, m->never) ? &b->narrow : set;
+  if (ask->tried == NULL || ask->tried->count == 0)
+    return narrow_all(b, ask, false, m->never) ? &b->narrow : set;
+  if (ask->tried->seeks)
+    seek(b, m, ask);
+  return &b->narrow;
 }
 
 static uint32_t choose(struct rn_bal *b, const struct rn_bal_set *set,

@@ -16,7 +16,8 @@
  *      ejected, the fault is more likely ours than theirs, and ejection is ignored
  *   3  with near_first: the workers of our own zone, while there are any
  *   4  no worker that lacks the call's method, or was ejected for its errors in it (errors.h). If
- *      that leaves none, rules 3 and 2 give way, then the errors, and for a first try the lack
+ *      that leaves none, rules 3 and 2 give way, then the errors, and for a first try the lack.
+ *      Offers lag, so a call that seeks its method then asks the workers that never offered it
  *   5  no worker that is suspected of such errors, and has had its share of the method's calls
  *   6  with a filter, rule 5 gives way if the filter allows no other worker. But a suspect with
  *      errors in a row then gets its calls after growing pauses: it is always free, and would
@@ -50,6 +51,7 @@ struct rn_bal_set;
 /* Workers that a call must not go to again. */
 struct rn_bal_tried {
   uint32_t count; /* 0..RN_BAL_TRIED_MAX */
+  bool seeks;     /* the last one does not know the method, and none has served it lately */
   uint64_t key[RN_BAL_TRIED_MAX];
 };
 

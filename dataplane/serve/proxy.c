@@ -142,6 +142,12 @@ static bool awaits_better(const struct rn_bal *b, const struct rn_dispatch_choic
          rn_worker_set_is_suspect(rn_worker_set(b));
 }
 
+static uint64_t on_gone(void *ctx, const struct rn_forward_question *q) {
+  struct rn_proxy *f = ctx;
+  return rn_director_gone_ns(f->director, (uint32_t)(route_of(q->route) - f->routes), q->method,
+                             q->method_bytes);
+}
+
 static int pick(struct rn_proxy *f, const struct rn_forward_question *q, uint32_t *worker,
                 struct rn_addr *addr) {
   struct route *r = route_of(q->route);
@@ -155,6 +161,8 @@ static int pick(struct rn_proxy *f, const struct rn_forward_question *q, uint32_
     if (s != NULL)
       rn_bal_tried_add(&tried, s->ticket.key);
   }
+  if (q->tried_count > 0 && q->choice != NULL)
+    tried.seeks = q->choice->job->was_unknown && on_gone(f, q) == 0;
   if (rn_bal_uses_affinity(b) && *q->memo == 0)
     *q->memo = affinity_of(q);
   const struct rn_bal_ask ask = {
@@ -196,12 +204,6 @@ static int on_pick(void *ctx, const struct rn_forward_question *q, uint32_t *wor
   if (q->watched != 0 && err == RN_OK)
     rn_tracer_selected(f->env->tracer, q->watched, since_ns, addr);
   return err;
-}
-
-static uint64_t on_gone(void *ctx, const struct rn_forward_question *q) {
-  struct rn_proxy *f = ctx;
-  return rn_director_gone_ns(f->director, (uint32_t)(route_of(q->route) - f->routes), q->method,
-                             q->method_bytes);
 }
 
 /* Dials workers without a connection, so that a later question finds them. */

@@ -30,6 +30,7 @@ struct rn_dispatch_job {
   uint32_t counts;  /* with `most`: a worker's count in the places is this plus its slot */
   uint64_t gone_ns; /* when a service of its method last went; 0: not known. ops.pick may set it */
   bool is_pinned;   /* it waits in the line of the first worker that its strategy offers */
+  bool was_unknown; /* the worker that it tried last does not know its method */
 
   bool was_full, has_waited;
   uint8_t refusals;

@@ -124,6 +124,33 @@ def one_worker_fails_or_lacks_a_service(world):
     three_workers(world, 0)
 
 
+@case
+def a_new_method_is_found_before_gossip_brings_it(world):
+    with Farm(world, [{"method": "random.*", "strategy": "random"}]) as farm:
+        for worker in farm.workers:
+            farm.serve(worker, "works", ["random.old"])
+        farm.settle()
+        until(lambda: all("rpcnet.methods" in farm.director.members()[w.id]["tags"] for w in farm.workers), PATIENCE_S, "all have an offer")
+
+        async def deploy():
+            with farm.client() as forwarded, farm.client(cluster=True) as direct:
+                while len(await direct.workers()) < len(farm.workers):
+                    await asyncio.sleep(0.1)
+                for worker in farm.workers:
+                    method = f"random.{worker.name}"
+                    await asyncio.to_thread(farm.serve, worker, "works", [method])
+                    with rpcnet.AsyncClient(worker.addr, server_name="localhost") as near:
+                        async with asyncio.timeout(PATIENCE_S):
+                            while await failed_share(near, method, 1, 0):
+                                pass
+                    shares = await asyncio.gather(*(failed_share(client, method, 12, 0) for client in (forwarded, direct)))
+                    check(shares == [0, 0], f"failed calls of {method}, forwarded and direct: {shares}")
+                said = await asyncio.gather(*(client.call("random.typo") for client in (forwarded, direct)), return_exceptions=True)
+                check(all("Unknown method: random.typo" in str(error) for error in said), said)
+
+        asyncio.run(deploy())
+
+
 @long_case
 def the_same_after_five_seconds(world):
     three_workers(world, 5)

@@ -311,6 +311,7 @@ static int begin_next(struct fwd_try *t, struct rn_setback s, enum rn_retry_verd
   else if (verdict == RN_RETRY_ELSEWHERE && k->tried_count == RN_FORWARD_TRIES_MAX)
     untry(k, k->tried[0]); /* the balancer remembers what that one lacks */
   queue_make_job(k, NULL);
+  k->job.was_unknown = s.kind == RN_SETBACK_NO_METHOD;
   rn_dispatch_refused(f->dispatch, &k->job, f->ops->key_of(f->ctx, t->worker), only_full);
   const int err = try_begin(k, other_of(t), NULL);
   return err != RN_OK && (verdict == RN_RETRY_WAIT || is_passing(s)) ? RN_ERR_AGAIN : err;

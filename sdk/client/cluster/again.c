@@ -195,6 +195,7 @@ bool rn_again_takes(struct rn_job *job, enum rn_setback_kind kind, enum rn_retry
     job->retry.refusals = 0;
   if (!was_full)
     rn_bal_tried_add(&again->tried, w->key);
+  again->tried.seeks = kind == RN_SETBACK_NO_METHOD && rn_place_gone_ns(c, choice) == 0;
   if (verdict == RN_RETRY_ELSEWHERE && !has_hope(c, choice))
     return false;
   if (code != RPCNET_CODE_RESOURCE_EXHAUSTED)

@@ -98,7 +98,7 @@ class Stage:
                 "grpcio directly": self.standard(direct.addr), "grpcio through the director": self.standard(forwarded.addr)}
 
     def await_method(self, path, kind):
-        """Until gossip has brought a method's offer, a director may answer that it is unknown."""
+        """Waits until the lcores of the worker have the method, and the director has the worker."""
         for caller in self.callers.values():
             until(lambda c=caller: all(c.outcome(path, kind, [b""]).code not in ("UNIMPLEMENTED", "UNAVAILABLE") for _ in range(8)), PATIENCE_S, f"{path} is served")
 

@@ -378,6 +378,33 @@ TEST(a_worker_gets_only_what_it_offers) {
   }
 }
 
+/* The offer of a new method is still on its way. A mistyped name must come to an end, too. */
+TEST(a_call_that_seeks_its_method_asks_every_worker) {
+  EACH_STRATEGY(s) {
+    for (uint32_t count = 2; count <= 30; count += 7) {
+      start(s, count, count);
+      offering = 1;
+      some_adopt(&f.s, count, 0, offers);
+      struct rn_bal_tried tried = { .seeks = true };
+      const struct rn_bal_ask ask = {
+        .now_ns = f.now_ns, .tried = &tried, .method = "New.call", .method_bytes = 8
+      };
+      struct rn_bal_ticket t;
+      uint32_t asked = 0;
+      for (uint32_t tries = 1; rn_bal_pick(f.s.b, &ask, &t) == RN_OK; tries++) {
+        assert_in_range(tries, 1, count + 1);
+        asked |= 1u << t.idx;
+        rn_bal_tried_add(&tried, t.key);
+        answer(&t, RN_BAL_UNKNOWN_METHOD, f.now_ns);
+      }
+      assert_int_equal(asked, (1u << count) - 1);
+      tried = (struct rn_bal_tried){ .count = 1, .key = { tried.key[0] } };
+      assert_int_equal(rn_bal_pick(f.s.b, &ask, &t), RN_ERR_NOENT);
+      stop();
+    }
+  }
+}
+
 /* Its node keeps the calls for apps.grace. The others would answer Unknown method. */
 TEST(the_only_worker_of_a_method_keeps_it_through_a_restart) {
   start(RN_STRATEGY_round_robin, 3, 1);
