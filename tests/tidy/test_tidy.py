@@ -125,6 +125,12 @@ WRONG = {
     ],
     "idioms": [{"docs/a.md": "It says so. " * 41}, {"tests/a.c": "static void who_asks_is_told(void **state) {}\n" * 41}],
     "hosts": [{"docker/Dockerfile": "FROM docker" + ".io/debian\n"}, {"tools/x": "curl https://static.crates" + ".io/x\n"}],
+    "pci": [
+        {"docker/x": "# with --no-pci\novs-vsctl set open_vswitch . other_config:dpdk-init=true\n"},
+        {"docs/a.md": "dpdk-testpmd --no-pci\n\ndpdk-testpmd \\\n  --vdev net_null0\n"},
+        {"bench/a.py": 'run("dpdk-testpmd", *options)\n'},
+        {"tools/a.c": "int f(void) { return rte_eal_init(0, 0); }\n"},
+    ],
     "places": [{"docs/a.md": "see /wo" + "rk/main\n"}, {"tools/x": "cd /ho" + "me/me/x\n"}],
     "keys": [
         {"docker/node.key": "x\n"},
@@ -196,6 +202,7 @@ RIGHT = {
                  "```sh\nuntil tools/x >/dev/null; do sleep 1; done\ndocker exec node rpcnetctl secrets\n```\n\n"
                  "```yaml\nnode:\n  name: a\n```\n\n<!-- results -->\n\nnew\n\n<!-- /results -->\n",
     "docs/b.md": "# B, `c`\n\n`bench/micro/a --one`, `rpcnet_generate(NAME)`\n",
+    "bench/dpdk.txt": "dpdk-testpmd sends frames back\n\ndpdk-testpmd -l 0 \\\n  --no-pci\n\ndpdk-testpmd --allow 0000:3b:00.0\n",
     "bench/micro/a.c": '/* { "one", 0 } */\n',
     "sdk/cmake/a.cmake.in": "function(rpcnet_generate name)\n",
     "docs/c.md": "<!-- Made from a by b -->\n" + "c\n" * 60_000,

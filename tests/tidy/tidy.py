@@ -10,6 +10,7 @@ import os
 import sys
 
 import content
+import devices
 import documents
 import layers
 import style
@@ -18,7 +19,7 @@ from tree import Tree
 
 CHECKS = {
     name.removeprefix("check_"): function
-    for module in (layers, style, content, documents, versions)
+    for module in (layers, style, content, devices, documents, versions)
     for name, function in vars(module).items()
     if name.startswith("check_") and function.__module__ == module.__name__
 }

@@ -1,0 +1,27 @@
+"""By default, a DPDK program takes every PCI device that it can open. Ours must not."""
+import re
+from collections.abc import Iterator
+
+from content import texts
+from tree import Tree, code_only, line_of
+
+EAL = "dataplane/port/eal.c"
+# A DPDK program with an option after it, or the setting that turns DPDK on in Open vSwitch.
+STARTS = re.compile(r"""\bdpdk-(?:test[\w-]*|l[23]fwd|proc-info|pdump)(?:["'],\s*\S|[\s\\]+["']?[-${])|\bdpdk-init=["']?(?:true|try)""")
+CONFINES = re.compile(r"--no-pci\b|--allow(?![\w-])")
+
+
+def check_pci(tree: Tree) -> Iterator[tuple[str, int, str]]:
+    """each DPDK program gets --no-pci, or --allow with its card"""
+    for path, text in texts(tree):
+        if path.endswith(".c") and "rte_eal_init" in text:
+            call = re.search(r"\brte_eal_init\(", code_only(text))
+            if call and not (path == EAL and '"--no-pci"' in text):
+                yield path, line_of(text, call.start()), f"only {EAL} starts DPDK, and with --no-pci unless it has a card"
+        if "dpdk-" not in text:
+            continue
+        code = re.sub(r"(?m)(^|[ \t])# .*", " ", text)
+        for paragraph in re.finditer(r"(?:.+\n?)+", code):
+            start = STARTS.search(paragraph[0])
+            if start and not CONFINES.search(paragraph[0]):
+                yield path, line_of(code, paragraph.start() + start.start()), "starts DPDK, but has neither --no-pci nor --allow in this paragraph"
