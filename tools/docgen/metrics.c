@@ -18,7 +18,34 @@ static const char intro[] =
     "scrapes them under the names in the column \"for Prometheus\". A counter resets when its "
     "process restarts.\n\nAn lcore is a thread of the data plane, and a turn is one iteration of "
     "its loop. A quota is the part of a limit that one client may use. A try is one attempt to "
-    "forward a call to a worker.\n";
+    "forward a call to a worker. A place is a slot for one running call.\n";
+
+/* tests/system/metrics.sh checks that a node has each name in the page's tables. */
+static const char watched[] =
+    "\n## Twenty to watch\n\n"
+    "Start a dashboard with these. The [alerts](alerts.md) cover most of them, and the rest of "
+    "this page is for diagnosis.\n\n"
+    "| for Prometheus | look closer when |\n|---|---|\n"
+    "| `rpcnet_ready` | It is 0: the node cannot serve |\n"
+    "| `rpcnet_method_calls_total` | Its rate departs from the usual load |\n"
+    "| `rpcnet_method_failures_total` | It grows by more than 1 % of the calls |\n"
+    "| `rpcnet_method_seconds` | Its p99 nears your callers' deadlines |\n"
+    "| `rpc_errors_total` | It grows: the label `type` gives the reason |\n"
+    "| `rpcnet_queue_waiting` | It keeps rising: add workers |\n"
+    "| `rpcnet_queue_wait_seconds` | Calls spend much of their deadline in the queue |\n"
+    "| `rpcnet_method_refused_total` | It grows: the node sheds load |\n"
+    "| `rpcnet_queue_expired_total` | It grows: calls time out before they run |\n"
+    "| `rpcnet_apps_places_used` | It stays near the number of declared slots |\n"
+    "| `rpcnet_apps_abandoned` | It stays above 0: hung handlers hold slots |\n"
+    "| `cluster_healthy_workers` | A director has fewer workers than you run |\n"
+    "| `rpcnet_worker_ejected` | It is 1: the director avoids that worker |\n"
+    "| `rpcnet_cluster_partitioned` | It is 1: the network has probably split |\n"
+    "| `rpcnet_lcore_busy_seconds_total` | Its rate exceeds 0.8: add lcores or nodes |\n"
+    "| `rpcnet_lcore_wait_seconds_total` | Its rate exceeds 0.05: dedicate cores |\n"
+    "| `rpcnet_port_rx_missed_total` | It grows: the receive queue overflows |\n"
+    "| `rpcnet_quic_conns` | It nears `limits.connections` times the lcores |\n"
+    "| `rpcnet_control_dataplane_starts` | It rises: the data plane has restarted |\n"
+    "| `rpcnet_certificate_expires_seconds` | That time is less than three weeks away |\n";
 
 static const char exposed[] =
     "\n## For users of the node\n\nThese metrics cover the whole node.\n\n"
@@ -95,6 +122,7 @@ static void write_old(void *out, const struct rn_old_metric *m) {
 
 void gen_metrics(FILE *out) {
   fputs(intro, out);
+  fputs(watched, out);
   write_exposed(out);
   write_lcore_labels(out);
   for (size_t g = 0; g < sizeof(groups) / sizeof(groups[0]); g++) {
