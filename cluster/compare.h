@@ -1,5 +1,5 @@
 /* cluster/compare.h: two nodes compare their tables, and exchange only what differs.
- * docs/operations/gossip.md, "Comparing tables", has the steps and their bytes. The node that asks
+ * docs/reference/swim.md, "Comparing tables", has the steps and their bytes. The node that asks
  * keeps all state (compare_ask.c); the other one only answers (compare_answer.c). Private to
  * cluster/. */
 #pragma once

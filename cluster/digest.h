@@ -1,5 +1,5 @@
 /* cluster/digest.h: sums over the members of a table, by which two nodes find out where their
- * tables differ. docs/operations/gossip.md, "Comparing tables", defines them. cluster/members.c
+ * tables differ. docs/reference/swim.md, "Comparing tables", defines them. cluster/members.c
  * keeps them.
  *
  * Failed and Left members are in no sum, because each node forgets them at another time. Tags are
