@@ -10,6 +10,8 @@ from tree import line_of
 FENCE = re.compile(r"^( *)```([^\n]*)\n(.*?)^ *```$", re.M | re.S)
 GENERATED = "<!-- Made from "
 PAGE_BYTES_MAX = 30_000
+HOW_TO = ("docs/guide/", "docs/operations/")
+HOW_TO_WORDS_MAX = 35_000
 ROOMS = ("attach", "bench", "cluster", "control", "dataplane", "debian", "docker", "docs", "examples", "gateway", "include", "lib", "sdk", "subprojects", "tests", "tools")
 
 
@@ -37,10 +39,13 @@ def spans(text):
 
 
 def check_volume(tree):
-    """a written page in docs has at most 30,000 bytes: a longer one has more than one topic"""
+    """a written page in docs has at most 30,000 bytes; guide and operations together have at most 35,000 words"""
     for path, text in documents(tree):
         if path.startswith("docs/") and GENERATED not in text and len(text.encode()) > PAGE_BYTES_MAX:
             yield path, 1, f"this page has {len(text.encode())} bytes: move a topic to a page of its own"
+    words = sum(len(text.split()) for path, text in documents(tree) if path.startswith(HOW_TO))
+    if words > HOW_TO_WORDS_MAX:
+        yield "docs/index.md", 1, f"guide and operations have {words} words: cut repetition, or move details to reference or internals"
 
 
 # ---- links ----

@@ -145,7 +145,7 @@ WRONG = {
         {"control/a.c": 'char *help = "a key (c.md)";\n', "docs/guide/b.md": "# One\n"},
         {"control/a.c": '/* docs/b.md, "Two" */\n', "docs/b.md": "# One\n"},
     ],
-    "volume": [{"docs/a.md": "a" * 30_001}],
+    "volume": [{"docs/a.md": "a" * 30_001}, {f"docs/{page}.md": "a " * 11_667 for page in ("guide/a", "guide/b", "operations/c")}],
     "names": [
         {"docs/a.md": "set `node.size`\n", "lib/schema/config.def": CONFIG},
         {"docs/a.md": "`quic.conns`\n", "lib/schema/metrics/quic.def": 'RN_METRIC(streams, GAUGE, "streams", "Open")\n'},
@@ -205,6 +205,7 @@ RIGHT = {
     "bench/dpdk.txt": "dpdk-testpmd sends frames back\n\ndpdk-testpmd -l 0 \\\n  --no-pci\n\ndpdk-testpmd --allow 0000:3b:00.0\n",
     "bench/micro/a.c": '/* { "one", 0 } */\n',
     "sdk/cmake/a.cmake.in": "function(rpcnet_generate name)\n",
+    **{f"docs/{part}/{i}.md": "a\n" * 8_750 for part in ("guide", "operations", "reference") for i in range(2)},
     "docs/c.md": "<!-- Made from a by b -->\n" + "c\n" * 60_000,
     "examples/a.c": "/* docs/b.md, \"B, c\" */\nint f(void);\n",
     "bench/results/table": "#!/bin/sh\n[ \"$1\" = --check ]\n",
