@@ -13,7 +13,7 @@ python_native = py.extension_module('_native',
   library_static,
   c_args: '-DRN_VERSION="@0@"'.format(meson.project_version()), include_directories: inc,
   link_with: [app_lib.get_static_lib(), codec_lib], dependencies: [dep_python, dep_ssl, dep_crypto, codec_needs, dependency('threads')],
-  link_args: ['-Wl,--exclude-libs,ALL', '-Wl,-z,nodelete'], limited_api: '3.11',
+  link_args: ['-Wl,--exclude-libs,ALL', '-Wl,-z,nodelete'], limited_api: '3.10',
   subdir: 'rpcnet', install: is_package, install_tag: 'python-runtime')
 if not is_package
   subdir_done()

@@ -1,5 +1,6 @@
 """The Python package of a build, and a node of `rpcnetd --dev` for it. For tests and benches."""
 
+import ctypes
 import hashlib
 import os
 import signal
@@ -11,6 +12,7 @@ from pathlib import Path
 from nodes import BUILD, PATIENCE_S, check, run, until
 
 ROOT = Path(__file__).resolve().parents[2]
+CLONE_NEWNET = 0x40000000
 
 
 def use_package(work):
@@ -45,7 +47,7 @@ def generate_python(definition, directory, *options):
 
 def be_alone(work):
     """Gives this process a network of its own, and directories of its own for `rpcnetd --dev`."""
-    os.unshare(os.CLONE_NEWNET)
+    check(ctypes.CDLL(None).unshare(CLONE_NEWNET) == 0, "no network namespace can be made")  # os.unshare needs Python 3.12
     run("ip", "link", "set", "lo", "up")
     for name in "XDG_RUNTIME_DIR", "XDG_STATE_HOME":
         os.environ[name] = f"{work}/{name.lower()}"

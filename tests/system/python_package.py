@@ -3,7 +3,7 @@
 
 The Python package: its clients call its services through `rpcnetd --dev`, in a network namespace of
 their own. The cases are the functions of tests/system/python/*_cases.py. The first run downloads
-numpy, gevent and uvloop to build/python-packages.
+numpy, gevent and uvloop to build/python-packages. In tools/in-env, any Python from 3.10 on can run this program.
 
   --long  a million calls for the case memory, in place of 3,000; the case annotations, which runs mypy; and example_of_jobs
 
@@ -35,7 +35,7 @@ def passes(case, scene):
 
 def main():
     enter()
-    packages = other_packages(HERE / "python/requirements.txt")
+    packages = other_packages(HERE / "python" / ("requirements.txt" if sys.version_info >= (3, 11) else "requirements-3.10.txt"))
     with tempfile.TemporaryDirectory(dir="/tmp") as work:
         be_alone(work)
         site = use_package(work)

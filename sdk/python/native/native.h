@@ -7,7 +7,7 @@
  *   types.h    Types: rpcnet/codec.h
  *
  * python/rpcnet/_native.pyi has the signatures. The module is thin: what users see is in Python. It
- * uses only the stable ABI of Python 3.11, so one build serves each later version.
+ * uses only the stable ABI of Python 3.10, and buffers, so one build serves each later version.
  *
  * The libraries' callbacks run no Python code, which could raise or let another thread in. They
  * append to a list of events, which Python handles afterwards. The GIL guards all fields. */
@@ -20,7 +20,7 @@
 
 #include <rpcnet/context.h>
 
-/* The headers of Python 3.13 forget two things that 3.11 needs, whatever Py_LIMITED_API says: None
+/* The headers of Python 3.13 forget two things that 3.10 needs, whatever Py_LIMITED_API says: None
  * is counted there, and formats with '#' work only in the variants of these functions. */
 #undef Py_RETURN_NONE
 #define Py_RETURN_NONE return Py_NewRef(Py_None)
@@ -32,6 +32,24 @@ PyObject *rn_py_call(PyObject *o, const char *name, const char *format,
 #define PyArg_ParseTuple    rn_py_parse
 #define Py_BuildValue       rn_py_build
 #define PyObject_CallMethod rn_py_call
+#endif
+
+/* Buffers joined the stable ABI in Python 3.11. Python 3.10 exports the same functions with the
+ * same struct, but its limited API hides them. Without them, each array would be copied again. */
+#ifndef PyBUF_SIMPLE
+#define PyBUF_SIMPLE 0
+typedef struct {
+  void *buf;
+  PyObject *obj;
+  Py_ssize_t len, itemsize;
+  int readonly, ndim;
+  char *format;
+  Py_ssize_t *shape, *strides, *suboffsets;
+  void *internal;
+} Py_buffer;
+PyAPI_FUNC(int) PyObject_CheckBuffer(PyObject *object);
+PyAPI_FUNC(int) PyObject_GetBuffer(PyObject *object, Py_buffer *view, int flags);
+PyAPI_FUNC(void) PyBuffer_Release(Py_buffer *view);
 #endif
 
 #define RN_PY_FAST(name, function)                                                                 \

@@ -59,9 +59,9 @@ void rn_py_arena_fini(struct rn_py_arena *a) {
 /* ---- errors ---- */
 
 static bool expected(const char *wanted, PyObject *o) {
-  PyObject *found = PyType_GetQualName(Py_TYPE(o));
+  PyObject *found = PyObject_GetAttrString((PyObject *)Py_TYPE(o), "__qualname__");
   if (found != NULL)
-    PyErr_Format(PyExc_TypeError, "expected %s, not %U", wanted, found);
+    PyErr_Format(PyExc_TypeError, "expected %s, not %S", wanted, found);
   Py_XDECREF(found);
   return false;
 }

@@ -11,9 +11,10 @@ import threading
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Any, Generic, Self, TypeVar
+from typing import Any, Generic, TypeVar
 
 from rpcnet import _native, errors
+from rpcnet.compat import Self
 from rpcnet.metadata import Metadata, encoded
 
 T_co = TypeVar("T_co", covariant=True)

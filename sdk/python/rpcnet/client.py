@@ -9,9 +9,10 @@ import os
 import sys
 import weakref
 from collections.abc import AsyncIterable, Callable, Iterable
-from typing import TYPE_CHECKING, Any, Self, Unpack
+from typing import TYPE_CHECKING, Any
 
 from rpcnet import _native, errors, exits, options
+from rpcnet.compat import Self, Unpack
 from rpcnet.data import Data, flat, items_of
 from rpcnet.links import HubLink, Link, LoopLink, current_hub, for_driver
 from rpcnet.metadata import Metadata

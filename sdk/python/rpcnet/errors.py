@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import dataclasses
 import enum
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any
 
+from rpcnet.compat import Self
 from rpcnet.metadata import Metadata
 
 if TYPE_CHECKING:

@@ -229,9 +229,8 @@ class Handler(Served):
                 elif isinstance(result, Generator):
                     result.close()
             if not self.takes_stream and items._must_wait():
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(_end_wait(call)):
-                        await items._readable.wait()
+                with contextlib.suppress(asyncio.TimeoutError):
+                    await asyncio.wait_for(items._readable.wait(), _end_wait(call))
             self._end(call, items)
         except BaseException as error:
             self.fail(call, error)

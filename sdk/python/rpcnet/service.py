@@ -12,10 +12,11 @@ import os
 import signal
 import sys
 from collections.abc import Awaitable, Callable, Iterable, Mapping
-from typing import Any, Self, TypeVar, overload
+from typing import Any, TypeVar, overload
 
 from rpcnet import _native, errors, options, signals
 from rpcnet.call import Call, log
+from rpcnet.compat import Self
 from rpcnet.handlers import Handler, Served, is_generator
 from rpcnet.places import MOST, Concurrency, Places, places_of
 from rpcnet.pool import Pool
@@ -58,7 +59,7 @@ class _Attachment:
         self._drained = asyncio.Event()
         self._until_s = math.inf  # of the drain
         self._limit: tuple[float, str] | None = None
-        self._timeout: asyncio.Timeout | None = None
+        self._drain: asyncio.Task[None] | None = None
         self.loop.add_reader(self._fd, self._process)
         _APPS.add(app)
 
@@ -140,21 +141,21 @@ class _Attachment:
         """The drain ends in that time from now, unless it has to end sooner. If that cancels calls, the log names the setting, unless it is None."""
         if (until_s := self.loop.time() + drain_s) < self._until_s:
             self._until_s, self._limit = until_s, None if setting is None else (drain_s, setting)
-        if self._timeout is not None and not self._timeout.expired():
-            self._timeout.reschedule(self._until_s)
+        if self._drain is not None:
+            timer = self.loop.call_at(self._until_s, self._drain.cancel)
+            self._drain.add_done_callback(lambda _: timer.cancel())
 
     async def close(self, drain_s: float, setting: str | None) -> bool:
         """Returns whether all calls were finished in time."""
         self.app.stop()
         if self._follower is not None:
             self._follower.cancel()
+        self._drain = self.loop.create_task(self._handlers_end())
         try:
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(None) as self._timeout:
-                    self.limit_drain(drain_s, setting)
-                    await self._handlers_end()
+            self.limit_drain(drain_s, setting)
+            await asyncio.wait([self._drain])
         finally:
-            self._timeout = None
+            self._drain.cancel()
             self.loop.remove_reader(self._fd)
             _APPS.discard(self.app)
             self.app.close()
@@ -220,7 +221,7 @@ class Service:
 
     async def _unhealthy(self) -> set[str]:
         if self._health is not None:
-            with contextlib.suppress(TimeoutError):
+            with contextlib.suppress(asyncio.TimeoutError):
                 return await asyncio.wait_for(self._health(list(self._handlers)), _FIRST_HEALTH_S)
         return set()
 

@@ -6,9 +6,10 @@ import asyncio
 import weakref
 from collections.abc import AsyncIterable, Callable, Iterable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from rpcnet import _native, errors, exits
+from rpcnet.compat import Self
 from rpcnet.data import flat
 from rpcnet.links import Link, on_loop
 from rpcnet.metadata import Metadata

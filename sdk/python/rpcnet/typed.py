@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterable, Iterable, Iterator
-from typing import Any, ClassVar, Generic, Self, TypeVar, Unpack
+from typing import Any, ClassVar, Generic, TypeVar
 
 from rpcnet import errors
 from rpcnet.client import AsyncClient, Client, result
+from rpcnet.compat import Self, Unpack
 from rpcnet.data import typed_items_of
 from rpcnet.handlers import Handler
 from rpcnet.options import CallOptions, ClientOptions

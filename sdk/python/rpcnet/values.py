@@ -5,10 +5,12 @@ from __future__ import annotations
 import struct
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
-from datetime import UTC, date, datetime, time, timedelta, timezone
+from datetime import date, datetime, time, timedelta, timezone
 from ipaddress import IPv4Address, IPv6Address
-from typing import Any, Generic, NamedTuple, Self, SupportsIndex, TypeVar
+from typing import Any, Generic, NamedTuple, SupportsIndex, TypeVar
 from uuid import UUID
+
+from rpcnet.compat import Self
 
 T = TypeVar("T")
 
@@ -146,8 +148,8 @@ def _aware(secs: int, nanos: int, offset_minutes: int = 0) -> datetime:
 def _of_aware(moment: datetime) -> tuple[int, int, int]:
     offset = moment.utcoffset()
     if offset is None:
-        raise ValueError("the datetime needs a time zone, such as datetime.UTC")
-    return *_of_delta(moment - _EPOCH.replace(tzinfo=UTC)), offset // timedelta(minutes=1)
+        raise ValueError("the datetime needs a time zone, such as datetime.timezone.utc")
+    return *_of_delta(moment - _EPOCH.replace(tzinfo=timezone.utc)), offset // timedelta(minutes=1)
 
 
 def _date(year: int, month: int, day: int) -> date:

@@ -192,17 +192,16 @@ async def cancelled_tasks(scene):
     for task in tasks:
         task.cancel()
     await asyncio.wait(tasks)
-    with raises(TimeoutError) as kept:
-        async with asyncio.timeout(None) as limit:
-            async for _ in client.stream("idle", "timed_out"):
-                limit.reschedule(0)
+    with raises(asyncio.CancelledError) as kept:
+        async for _ in client.stream("idle", "timed_out"):
+            asyncio.get_running_loop().call_soon(asyncio.current_task().cancel)  # as asyncio.timeout does, which Python 3.10 lacks
     async with contextlib.aclosing(client.stream("idle", "aclosing")) as closed:
         await anext(closed)
     await asyncio.to_thread(_ends, scene, *(reader.__name__ for reader in readers), "timed_out", "aclosing")
     check(kept.error.__traceback__, "the traceback was dropped")
     async with client, client.stream("upper") as stream:
         for read in anext(stream), anext(stream, None), asyncio.create_task(anext(stream)):
-            with raises(TimeoutError):
+            with raises(asyncio.TimeoutError):
                 await asyncio.wait_for(read, 0.01)
         await stream.send("goes on")
         same(await anext(stream), b"GOES ON")

@@ -101,7 +101,12 @@ def once(data):
 @service.method
 async def meet(label):
     """Answers when as many calls with this label have come as its first word says."""
-    await meetings.setdefault(label, asyncio.Barrier(int(label.split()[0]))).wait()
+    arrivals, complete = meetings.setdefault(label, ([], asyncio.Event()))
+    arrivals.append(label)
+    if len(arrivals) == int(label.split()[0]):
+        del meetings[label]
+        complete.set()
+    await complete.wait()
     return "met"
 
 

@@ -2,7 +2,7 @@
 import json
 import pickle
 from dataclasses import replace
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta, timezone
 from uuid import UUID
 
 import rpcnet
@@ -14,7 +14,7 @@ from shapes import Colour, Figure, Order, Refusal
 
 ORDER = Order(note=rpcnet.Some("n"), bytes=b"\0\xff", uuid=UUID(int=5), int=-2**127, colour=Colour.DARK_RED, sizes={300, 20, 1},
               figures={"a": Figure.Box(7, [Figure.Dot(), Figure.Circle(0.5), Figure.Line(-1, 1)])},
-              after=timedelta(seconds=1.5), at=datetime(2001, 1, 1, tzinfo=UTC))
+              after=timedelta(seconds=1.5), at=datetime(2001, 1, 1, tzinfo=timezone.utc))
 
 
 def values(scene):

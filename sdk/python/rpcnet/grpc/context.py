@@ -12,13 +12,14 @@ import asyncio
 import collections
 import functools
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING, Any, NoReturn, Self
+from typing import TYPE_CHECKING, Any, NoReturn
 
 import grpc
 import grpc.aio
 
 from rpcnet import errors
 from rpcnet.call import Call, Items, log
+from rpcnet.compat import Self
 from rpcnet.errors import Code
 from rpcnet.grpc import metadata
 from rpcnet.grpc.json_codec import Refusal

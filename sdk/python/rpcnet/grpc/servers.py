@@ -15,13 +15,14 @@ import signal
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, TypedDict, Unpack
+from typing import Any, TypedDict
 
 import grpc
 import grpc.aio
 
 from rpcnet import signals
 from rpcnet.call import log
+from rpcnet.compat import Unpack
 from rpcnet.grpc import credentials, methods
 from rpcnet.links import in_thread
 from rpcnet.options import Path
@@ -187,7 +188,7 @@ class Server(_Base, grpc.Server):
         until_s = math.inf if timeout is None else time.monotonic() + timeout
         with _drain_on_sigterm():
             while not self._ended.done() and (left_s := until_s - time.monotonic()) > 0:
-                with contextlib.suppress(TimeoutError):
+                with contextlib.suppress(concurrent.futures.TimeoutError):
                     self._ended.result(min(left_s, _SIGNAL_POLL_S))
         return not self._ended.done()
 
@@ -217,7 +218,6 @@ class AsyncServer(_Base, grpc.aio.Server):
 
     async def wait_for_termination(self, timeout: float | None = None) -> bool:
         """Returns whether the time has run out. Meanwhile SIGTERM drains the server, unless the program handles that signal."""
-        with _drain_on_sigterm(), contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(timeout):
-                await self._terminated.wait()
+        with _drain_on_sigterm(), contextlib.suppress(asyncio.TimeoutError):
+            await asyncio.wait_for(self._terminated.wait(), timeout)
         return not self._terminated.is_set()
