@@ -134,8 +134,11 @@ def a_new_method_is_found_before_gossip_brings_it(world):
 
         async def deploy():
             with farm.client() as forwarded, farm.client(cluster=True) as direct:
-                while len(await direct.workers()) < len(farm.workers):
-                    await asyncio.sleep(0.1)
+                async with asyncio.timeout(PATIENCE_S):
+                    for client in (forwarded, direct):  # until each of them has reached every worker
+                        before = [worker.await_counters() or worker.total("apps", "calls") for worker in farm.workers]
+                        while any(w.total("apps", "calls") == count for w, count in zip(farm.workers, before, strict=True)):
+                            await failed_share(client, "random.old", 12, 0)
                 for worker in farm.workers:
                     method = f"random.{worker.name}"
                     await asyncio.to_thread(farm.serve, worker, "works", [method])
