@@ -17,6 +17,7 @@ and in another program:
 """
 
 from rpcnet._native import VERSION as __version__
+from rpcnet.batches import Batching
 from rpcnet.call import Call, Caller, Items
 from rpcnet.client import AsyncClient, Client
 from rpcnet.errors import (
@@ -49,8 +50,8 @@ from rpcnet.typed import AsyncTypedClient, TypedClient, TypedServer
 from rpcnet.values import Err, Ok, SocketAddr, Some
 
 __all__ = [
-    "Aborted", "AlreadyExists", "AsyncClient", "AsyncStream", "AsyncTypedClient", "Call", "CallOptions", "Caller", "Cancelled", "Client", "ClientOptions",
-    "Code", "DataLoss", "DeadlineExceeded", "Err", "Error", "FailedPrecondition", "Internal", "InvalidArgument", "Items", "Metadata", "NotFound", "Ok",
-    "OutOfRange", "PermissionDenied", "Places", "ResourceExhausted", "Servers", "Service", "ServiceError", "SocketAddr", "Some", "Stream", "TypedClient",
-    "TypedServer", "Unauthenticated", "Unavailable", "Unimplemented", "Unknown", "Worker", "__version__",
+    "Aborted", "AlreadyExists", "AsyncClient", "AsyncStream", "AsyncTypedClient", "Batching", "Call", "CallOptions", "Caller", "Cancelled", "Client",
+    "ClientOptions", "Code", "DataLoss", "DeadlineExceeded", "Err", "Error", "FailedPrecondition", "Internal", "InvalidArgument", "Items", "Metadata",
+    "NotFound", "Ok", "OutOfRange", "PermissionDenied", "Places", "ResourceExhausted", "Servers", "Service", "ServiceError", "SocketAddr", "Some",
+    "Stream", "TypedClient", "TypedServer", "Unauthenticated", "Unavailable", "Unimplemented", "Unknown", "Worker", "__version__",
 ]

@@ -11,7 +11,7 @@ import weakref
 from collections.abc import AsyncIterable, Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
-from rpcnet import _native, errors, exits, options
+from rpcnet import _native, errors, exits, formats, options
 from rpcnet.compat import Self, Unpack
 from rpcnet.data import Data, flat, items_of
 from rpcnet.links import HubLink, Link, LoopLink, current_hub, for_driver
@@ -63,6 +63,13 @@ def _results(answer: bytes | Answer) -> dict[str, bytes | errors.Error]:
         result(answer, {})
         return {}
     return {one[6][0]: one[2] if one[0] == errors.OK else errors.of_answer(one) for one in answer[7]}
+
+
+def _json_result(method: str, data: bytes) -> Any:
+    try:
+        return formats.from_json(data)
+    except ValueError as why:
+        raise errors.Internal(f"{method}: the response cannot be decoded: {why}") from None
 
 
 def _workers(answer: Answer) -> list[Worker]:
@@ -200,6 +207,10 @@ class Client(_Base):
         given: CallOptions = {"timeout": timeout, **context} if timeout is not None or context else _NONE
         return result(self._call(method, params, given), given)
 
+    def call_json(self, method: str, value: Any = None, timeout: float | None = None, **context: Unpack[Context]) -> Any:
+        """As `call`, but sends a value as JSON, and reads the result as JSON."""
+        return _json_result(method, self.call(method, formats.to_json(value), timeout, **context))
+
     def _stream(self, method: str, items: Iterable[Any] | None, given: CallOptions, typed: Method | None = None) -> Stream[Any, Any]:
         link = self._current()
         news = link.news()
@@ -266,6 +277,10 @@ class AsyncClient(_Base):
         """Returns the result, or raises the Error for the answer's code. Cancelling the task cancels the call."""
         given: CallOptions = {"timeout": timeout, **context} if timeout is not None or context else _NONE
         return result(await self._call(method, params, given), given)
+
+    async def call_json(self, method: str, value: Any = None, timeout: float | None = None, **context: Unpack[Context]) -> Any:
+        """As `call`, but sends a value as JSON, and reads the result as JSON."""
+        return _json_result(method, await self.call(method, formats.to_json(value), timeout, **context))
 
     def _stream(self, method: str, items: Iterable[Any] | AsyncIterable[Any] | None, given: CallOptions, typed: Method | None = None) -> AsyncStream[Any, Any]:
         news, link = asyncio.Event(), self._attached(asyncio.get_running_loop())

@@ -34,7 +34,8 @@ def flat(value: Any) -> Any:
     try:
         view = memoryview(value)
     except TypeError:
-        raise TypeError(f"expected str or a bytes-like object, not {type(value).__qualname__}") from None
+        advice = ': for JSON, a handler needs returns="json", and a client call_json' if isinstance(value, dict | list) else ""
+        raise TypeError(f"expected str or a bytes-like object, not {type(value).__qualname__}{advice}") from None
     except ValueError:  # numpy has no format for its dates
         if not hasattr(value, "dtype") or value.dtype.hasobject:
             raise

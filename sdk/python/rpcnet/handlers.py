@@ -91,28 +91,30 @@ class Handler(Served):
     """A method and its function."""
 
     def __init__(self, name: str, function: Callable[..., Any], *, takes_stream: bool, gives_stream: bool, idempotent: bool = False,
-                 typed: Method | None = None, description: str | None = None) -> None:
+                 typed: Method | None = None, description: str | None = None, decode: Callable[[bytes], Any] | None = None,
+                 encode: Callable[[Any], Any] | None = None) -> None:
         self.name, self.function, self.typed, self.idempotent = name, function, typed, idempotent
         self.description = description
         self.takes_stream, self.gives_stream, self.streaming = takes_stream, gives_stream, takes_stream or gives_stream
         self.is_async = _is(inspect.iscoroutinefunction, function) or _is(inspect.isasyncgenfunction, function)
         self.holds_thread = not self.is_async
         self._count = _arguments(name, function)
-        self._encode = (flat if gives_stream else _raw) if typed is None else typed.encode_response
+        self._decode = (decode if self._count > 0 else None) if typed is None else typed.decode_request
+        self._encode = (encode or (flat if gives_stream else _raw)) if typed is None else typed.encode_response
         if idempotent and self.streaming:
             raise ValueError(f"{name}: a method with a stream is never run again, so it cannot be idempotent")
         if is_generator(function) and not gives_stream:
             raise TypeError(f"{name}: this method returns one response, so its handler cannot be a generator")
 
     def decode(self, data: bytes) -> Any:
-        if self.typed is None:
+        if self._decode is None:
             return data
         try:
-            return self.typed.decode_request(data)
+            return self._decode(data)
         except ValueError as why:
             raise errors.InvalidArgument(f"Serialization error: {why}") from None
 
-    def _invoke(self, request: Any, call: Call) -> Any:
+    def _invoke(self, request: Any, call: Call | list[Call]) -> Any:
         return self.function(request) if self._count == 1 else self.function(request, call) if self._count == 2 else self.function()
 
     def begin(self, host: _Attachment, call: Call, data: bytes) -> None:
@@ -170,7 +172,7 @@ class Handler(Served):
     def _responses(self, result: Any) -> Any:
         if self.gives_stream:
             return items_of(result) if self.typed is None else typed_items_of(result, self._encode)
-        return (result,) if self.typed is not None or len(_raw(result)) else ()
+        return (result,) if self._encode is not _raw or len(_raw(result)) else ()
 
     def _only(self, request: Any, items: Items[Any]) -> Any:
         """Returns the one request. A caller sends none in place of one without bytes."""
@@ -252,7 +254,7 @@ class Handler(Served):
             return False
         return True
 
-    def fail(self, call: Call, error: BaseException) -> None:
+    def fail(self, call: Call, error: BaseException, logs: bool = True) -> None:
         """The caller learns only the class of an unexpected exception: its text may hold secrets."""
         if os.getpid() != self.pid:
             end_child(error)
@@ -262,6 +264,8 @@ class Handler(Served):
         except Exception as other:  # the error itself cannot be encoded
             error = other
         _fail(call, Code.INTERNAL, f"Internal error: the handler raised {type(error).__qualname__}")
+        if not logs:
+            return
         log.error("%s: the handler failed", self.name, exc_info=error)
         if self.is_async and isinstance(error, KeyboardInterrupt):
             raise error

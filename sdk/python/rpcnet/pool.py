@@ -25,13 +25,13 @@ class Pool:
 
     def __init__(self, most: int) -> None:
         self._most, self._count = most, 0
-        self._waiting: collections.OrderedDict[Call, tuple[contextvars.Context, Callable[[Call, Any], None], Any]] = collections.OrderedDict()
-        self._open: set[Call] = set()  # those that wait or run
+        self._waiting: collections.OrderedDict[object, tuple[contextvars.Context, Callable[[Any, Any], None], Any]] = collections.OrderedDict()
+        self._open: set[object] = set()  # those that wait or run
         self._tickets: queue.SimpleQueue[bool] = queue.SimpleQueue()  # True wakes a thread, and False ends one
         self._is_waking = False  # a thread has a ticket, and has yet to look for calls
 
-    def submit(self, function: Callable[[Call, Any], None], call: Call, argument: Any) -> None:
-        """The call gets a copy of the present ContextVars, as a task does."""
+    def submit(self, function: Callable[[Any, Any], None], call: object, argument: Any) -> None:
+        """The call, or the batch of calls, gets a copy of the present ContextVars, as a task does."""
         self._open.add(call)
         self._waiting[call] = contextvars.copy_context(), function, argument
         self._wake()
@@ -64,7 +64,7 @@ class Pool:
             return
         if self._waiting:
             self._wake()
-        if call._is_cancelled():
+        if isinstance(call, Call) and call._is_cancelled():
             call._drop()
         else:
             context.run(function, call, argument)

@@ -15,8 +15,10 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any, TypeVar, overload
 
 from rpcnet import _native, errors, options, signals
+from rpcnet.batches import Batched, Batching, Gatherer
 from rpcnet.call import Call, log
 from rpcnet.compat import Self
+from rpcnet.formats import Returns, Takes, decoder, encoder
 from rpcnet.handlers import Handler, Served, is_generator
 from rpcnet.places import MOST, Concurrency, Places, places_of
 from rpcnet.pool import Pool
@@ -54,6 +56,7 @@ class _Attachment:
         self._follower: asyncio.Task[None] | None = None
         self.app, self._events, self._handlers = app, events, handlers
         self._pools: dict[Places, Pool] = {}
+        self.gatherers: dict[str, Gatherer] = {}  # by method
         self.loop, self._fd, self._trouble = asyncio.get_running_loop(), app.fd(), ""
         self._cancelled: set[asyncio.Task[None]] = set()
         self._drained = asyncio.Event()
@@ -95,7 +98,10 @@ class _Attachment:
         if (items := call._items) is not None:
             items._cancel()  # first: a function of on_cancel may need a lock that a waiting thread holds
         call._tell()
-        if (task := call._task) is None:
+        task = call._task
+        for gatherer in self.gatherers.values():
+            task = task or gatherer.withdraw(call)
+        if task is None:
             for pool in self._pools.values():
                 pool.withdraw(call)
             return
@@ -137,6 +143,10 @@ class _Attachment:
         while any(pool.is_busy() for pool in self._pools.values()):
             await asyncio.sleep(_THREADS_POLL_S)
 
+    @property
+    def is_draining(self) -> bool:
+        return self._drain is not None
+
     def limit_drain(self, drain_s: float, setting: str | None) -> None:
         """The drain ends in that time from now, unless it has to end sooner. If that cancels calls, the log names the setting, unless it is None."""
         if (until_s := self.loop.time() + drain_s) < self._until_s:
@@ -151,6 +161,8 @@ class _Attachment:
         if self._follower is not None:
             self._follower.cancel()
         self._drain = self.loop.create_task(self._handlers_end())
+        for gatherer in self.gatherers.values():
+            gatherer.look_at(0)  # no further call will fill its batch
         try:
             self.limit_drain(drain_s, setting)
             await asyncio.wait([self._drain])
@@ -236,41 +248,73 @@ class Service:
         if not app.add(handler.name, handler.streaming, handler.idempotent):
             raise errors.FailedPrecondition(app.error())
 
-    def _decorate(self, target: Any, takes_stream: bool, idempotent: bool, concurrency: Concurrency) -> Any:
+    def _add_batched(self, handler: Handler, batching: Batching) -> None:
+        self._add(Batched(handler, batching), Places(batching._slots))
+        if 0 < self._calls < batching.max_size:
+            log.warning("%s: no batch can reach max_size=%d, because the service has calls=%d", handler.name, batching.max_size, self._calls)
+
+    def _decorate(self, target: Any, takes: Takes, returns: Returns, *, takes_stream: bool = False, idempotent: bool = False,
+                  concurrency: Concurrency = None, batching: Batching | None = None) -> Any:
         def add(function: F) -> F:
             name = target if isinstance(target, str) else function.__name__
-            handler = Handler(name, function, takes_stream=takes_stream, gives_stream=is_generator(function), idempotent=idempotent)
-            self._add(handler, places_of(concurrency) or self._places)
+            handler = Handler(name, function, takes_stream=takes_stream, gives_stream=is_generator(function), idempotent=idempotent,
+                              decode=decoder(name, function, takes, takes_stream or batching is not None), encode=encoder(name, takes, returns))
+            if batching is None:
+                self._add(handler, places_of(concurrency) or self._places)
+            else:
+                self._add_batched(handler, batching)
             return function
 
         return add(target) if callable(target) else add
 
     @overload
-    def method(self, target: F, /, *, idempotent: bool = False, concurrency: Concurrency = None) -> F: ...
+    def method(self, target: F, /, *, idempotent: bool = False, concurrency: Concurrency = None, takes: Takes = None, returns: Returns = None) -> F: ...
     @overload
-    def method(self, target: str | None = None, /, *, idempotent: bool = False, concurrency: Concurrency = None) -> Callable[[F], F]: ...
+    def method(self, target: str | None = None, /, *, idempotent: bool = False, concurrency: Concurrency = None,
+               takes: Takes = None, returns: Returns = None) -> Callable[[F], F]: ...
 
-    def method(self, target: Any = None, /, *, idempotent: bool = False, concurrency: Concurrency = None) -> Any:
+    def method(self, target: Any = None, /, *, idempotent: bool = False, concurrency: Concurrency = None, takes: Takes = None, returns: Returns = None) -> Any:
         """Decorates a handler that takes one request. It returns the answer, or is a generator of a stream's items.
 
         The method has the function's name, unless one is given. If it is idempotent, another process gets the calls of one that dies.
         concurrency is the most calls of the method that one process runs at once, or Places that it shares with other methods.
+        takes and returns are "bytes", "text", "json", or a function that converts. The default is bytes, but a method that takes JSON returns JSON.
         """
-        return self._decorate(target, False, idempotent, concurrency)
+        return self._decorate(target, takes, returns, idempotent=idempotent, concurrency=concurrency)
 
     @overload
-    def stream(self, target: F, /, *, concurrency: Concurrency = None) -> F: ...
+    def stream(self, target: F, /, *, concurrency: Concurrency = None, takes: Takes = None, returns: Returns = None) -> F: ...
     @overload
-    def stream(self, target: str | None = None, /, *, concurrency: Concurrency = None) -> Callable[[F], F]: ...
+    def stream(self, target: str | None = None, /, *, concurrency: Concurrency = None, takes: Takes = None, returns: Returns = None) -> Callable[[F], F]: ...
 
-    def stream(self, target: Any = None, /, *, concurrency: Concurrency = None) -> Any:
-        """Decorates a handler that takes the caller's Items. It is a generator of items, or returns the only one. concurrency is as for `method`."""
-        return self._decorate(target, True, False, concurrency)
+    def stream(self, target: Any = None, /, *, concurrency: Concurrency = None, takes: Takes = None, returns: Returns = None) -> Any:
+        """Decorates a handler that takes the caller's Items. It is a generator of items, or returns the only one. The options are as for `method`."""
+        return self._decorate(target, takes, returns, takes_stream=True, concurrency=concurrency)
 
-    def add(self, server: TypedServer, *, concurrency: Concurrency | Mapping[str, Concurrency] = None) -> None:
+    @overload
+    def batch(self, target: F, /, *, max_size: int = ..., max_wait: float = ..., concurrent_batches: int = ..., idempotent: bool = False,
+              takes: Takes = None, returns: Returns = None) -> F: ...
+    @overload
+    def batch(self, target: str | None = None, /, *, max_size: int = ..., max_wait: float = ..., concurrent_batches: int = ..., idempotent: bool = False,
+              takes: Takes = None, returns: Returns = None) -> Callable[[F], F]: ...
+
+    def batch(self, target: Any = None, /, *, max_size: int = Batching.max_size, max_wait: float = Batching.max_wait,
+              concurrent_batches: int = Batching.concurrent_batches, idempotent: bool = False, takes: Takes = None, returns: Returns = None) -> Any:
+        """Decorates a handler that takes the requests of several calls as a list, and returns a result or an exception for each.
+
+        A batch begins when it has max_size calls, or one has waited for max_wait seconds. A process runs concurrent_batches at once.
+        If the handler raises, the whole batch fails. If it is idempotent, the batch runs again in halves instead, until the cause is alone.
+        A second parameter gets the list of the calls. takes and returns are as for `method`, and apply to each request and result.
+        """
+        if not (target is None or isinstance(target, str) or callable(target)):
+            raise TypeError(f"expected the name of a method, not {target!r}: give the size as max_size=...")
+        return self._decorate(target, takes, returns, idempotent=idempotent, batching=Batching(max_size, max_wait, concurrent_batches))
+
+    def add(self, server: TypedServer, *, concurrency: Concurrency | Mapping[str, Concurrency] = None, batches: Mapping[str, Batching] | None = None) -> None:
         """Serves the methods that a subclass of a generated server overrides.
 
         concurrency is shared by all of these methods. A mapping, such as {"render": 2}, gives one to each method that it names.
+        batches names the methods that take and return lists, as for `batch`. They declare their own concurrency.
         """
         if not isinstance(server, TypedServer):
             raise TypeError(f"expected an instance of a server class from rpcnet-gen, not {server!r}")
@@ -278,11 +322,15 @@ class Service:
         served = [handler.typed.attribute for handler in handlers if handler.typed is not None]
         if not isinstance(concurrency, Mapping):
             concurrency = dict.fromkeys(served, places_of(concurrency))
-        if unknown := [name for name in concurrency if name not in served]:
-            raise ValueError(f"concurrency: {type(server).__qualname__} serves {', '.join(served)}, but not {unknown[0]}")
+        for option, names in ("concurrency", concurrency), ("batches", batches or ()):
+            if unknown := [name for name in names if name not in served]:
+                raise ValueError(f"{option}: {type(server).__qualname__} serves {', '.join(served)}, but not {unknown[0]}")
         places = {name: places_of(concurrency.get(name)) or self._places for name in served}
         for handler in handlers:
-            self._add(handler, places[handler.typed.attribute] if handler.typed is not None else None)  # the describer takes no place
+            if batches and handler.typed is not None and handler.typed.attribute in batches:
+                self._add_batched(handler, batches[handler.typed.attribute])
+            else:
+                self._add(handler, places[handler.typed.attribute] if handler.typed is not None else None)  # the describer takes no place
 
     def add_generic_rpc_handlers(self, generic_rpc_handlers: Iterable[Any]) -> None:
         """Serves the methods of a servicer of grpcio. Its generated function `add_..._to_server` calls this."""

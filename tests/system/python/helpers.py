@@ -1,4 +1,5 @@
 """What the cases of tests/system/python_package.py share."""
+import logging
 import sys
 import textwrap
 from contextlib import contextmanager
@@ -23,6 +24,17 @@ def raises(cls, text=""):
         caught.error = error
     else:
         raise Failed(f"no {cls.__name__}")
+
+
+@contextmanager
+def logged():
+    """Gives a list that takes the package's log records, in place of standard error."""
+    records, logger = [], logging.getLogger("rpcnet")
+    logger.addFilter(records.append)
+    try:
+        yield records
+    finally:
+        logger.removeFilter(records.append)
 
 
 def script(scene, name, text):

@@ -86,10 +86,10 @@ def described(scene):
 
 
 def annotations(scene):
-    """mypy --strict accepts the package, generated modules and the examples, and finds a user's mistake"""
+    """mypy --strict for Python 3.10 accepts the package, generated modules and the examples, and finds a user's mistake"""
     wrong = scene.work / "wrong.py"
     wrong.write_text("import kv\nkv.KvClient().get(kv.GetRequest('a'), timeout='soon').version.upper()\n", encoding="utf-8")
-    printed = run("sh", "-c", '"$@"; true', "sh", "mypy", "--strict", "--config-file=", f"--cache-dir={ROOT}/build/lint/mypy-package", wrong, scene.site / "shapes.py",
+    printed = run("sh", "-c", '"$@"; true', "sh", "mypy", "--strict", "--python-version=3.10", "--config-file=", f"--cache-dir={ROOT}/build/lint/mypy-package", wrong, scene.site / "shapes.py",
                   *(ROOT / "examples/python").glob("*.py"), cwd=scene.site)
     found = [line for line in printed.splitlines() if ": error: " in line]
     check(len(found) == 2 and all("wrong.py" in line for line in found), printed)

@@ -1,0 +1,242 @@
+"""Gathers the calls of a method into batches, and runs its handler once for each batch.
+
+    node --> Gatherer (event loop) --> _Batch (a thread or a task) --> a response for each call
+
+The node sees only single calls. The method has slots for the batches that run, and for one more, which fills meanwhile.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import contextvars
+import itertools
+import math
+from collections.abc import Iterator, Mapping, Set
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from rpcnet import errors
+from rpcnet.call import Call, log
+from rpcnet.handlers import Handler, Served
+from rpcnet.places import MOST, Places
+
+if TYPE_CHECKING:
+    from rpcnet.service import _Attachment
+
+_Part = dict[Call, Any]  # the calls for one run of the handler, and their decoded requests
+
+
+@dataclass(frozen=True)
+class Batching:
+    """How the calls of a method are gathered into batches."""
+
+    max_size: int = 32
+    """The most calls in a batch."""
+    max_wait: float = 0.005
+    """Seconds that a call waits for others to join it. It never waits for more than half of its time."""
+    concurrent_batches: int = 1
+    """The most batches that one process runs at once."""
+
+    def __post_init__(self) -> None:
+        for name in "max_size", "concurrent_batches":
+            if not isinstance(count := getattr(self, name), int) or isinstance(count, bool):
+                raise TypeError(f"{name}: expected a whole number, not {count!r}")
+            if count < 1:
+                raise ValueError(f"{name}: expected 1 or more, not {count}")
+        if not isinstance(self.max_wait, int | float):
+            raise TypeError(f"max_wait: expected a number of seconds, not {self.max_wait!r}")
+        if not 0 <= self.max_wait < math.inf:
+            raise ValueError(f"max_wait: expected a finite number of seconds from 0, not {self.max_wait}")
+        if self._slots > MOST:
+            raise ValueError(f"max_size: these batches need {self._slots:,} slots, and a method can have {MOST:,}")
+
+    @property
+    def _slots(self) -> int:
+        return self.max_size * (self.concurrent_batches + 1)
+
+
+class Batched(Served):
+    """A method whose handler takes a list of requests."""
+
+    streaming = holds_thread = False
+
+    def __init__(self, handler: Handler, batching: Batching) -> None:
+        if not isinstance(batching, Batching):
+            raise TypeError(f"{handler.name}: expected an rpcnet.Batching, not {batching!r}")
+        if handler.streaming or handler._count == 0:
+            raise TypeError(f"{handler.name}: a handler of batches takes a list of requests and returns a list of results, without a stream")
+        self.handler, self.batching = handler, batching
+        self.name, self.idempotent, self.description = handler.name, handler.idempotent, handler.description
+
+    def begin(self, host: _Attachment, call: Call, data: bytes) -> None:
+        if self.name not in host.gatherers:
+            self.handler.pid = self.pid
+            host.gatherers[self.name] = Gatherer(host, self.handler, self.batching)
+        host.gatherers[self.name].add(call, data)
+
+
+class _Batch:
+    """Calls that run together. Each is decoded, encoded and answered on its own."""
+
+    task: asyncio.Task[None] | None = None
+
+    def __init__(self, handler: Handler, calls: dict[Call, bytes]) -> None:
+        self._handler, self.calls = handler, calls
+        self._pending = [list(calls)]  # the last one runs next
+        self._has_logged = False
+
+    def run(self) -> None:
+        for part in self._parts():
+            try:
+                results = self._handler._invoke(list(part.values()), list(part))
+                results = list(results) if isinstance(results, Iterator) else results
+            except BaseException as error:
+                self._split_or_fail(part, error)
+            else:
+                self._answer(part, results)
+
+    async def run_async(self) -> None:
+        for part in self._parts():
+            try:
+                results = await self._handler._invoke(list(part.values()), list(part))
+                results = list(results) if isinstance(results, Iterator) else results
+            except BaseException as error:
+                self._split_or_fail(part, error)
+            else:
+                self._answer(part, results)
+
+    def drop_pending(self) -> None:
+        """A task that is cancelled before it has begun runs none of its code."""
+        for call in itertools.chain(*self._pending):
+            call._drop()
+
+    def _parts(self) -> Iterator[_Part]:
+        """Yields the whole batch, and then the halves of each part that was split. Each is decoded anew, because a handler may change its requests."""
+        while self._pending:
+            part = {}
+            for call in self._pending.pop():
+                try:
+                    if call.cancelled:
+                        call._drop()
+                    else:
+                        part[call] = self._handler.decode(self.calls[call])
+                except BaseException as error:
+                    self._handler.fail(call, error)
+            if part:
+                yield part
+
+    def _split_or_fail(self, part: _Part, error: BaseException) -> None:
+        """Only another run can tell which request has caused an exception, and only an idempotent method allows one."""
+        if len(part) == 1 or not self._handler.idempotent or not isinstance(error, Exception):
+            self._fail(part, error)
+            return
+        if not self._has_logged and not isinstance(error, errors.Error):
+            self._has_logged = True
+            log.warning("%s: a batch of %d calls raised %r, and runs again in halves", self._handler.name, len(part), error)
+        calls = list(part)
+        self._pending += calls[len(calls) // 2:], calls[:len(calls) // 2]
+
+    def _fail(self, part: _Part, error: BaseException) -> None:
+        for count, call in enumerate(part, 1):
+            self._handler.fail(call, error, logs=count == len(part))
+
+    def _answer(self, part: _Part, results: Any) -> None:
+        try:
+            if isinstance(results, str | bytes | Mapping | Set) or not hasattr(results, "__len__"):
+                raise TypeError(f"a handler of batches returns a list of results, not {type(results).__qualname__}")
+            if len(results := list(results)) != len(part):
+                raise ValueError(f"the handler has returned {len(results)} results for {len(part)} requests")
+        except Exception as error:
+            self._fail(part, error)
+            return
+        responses = {}
+        for call, result in zip(part, results, strict=True):
+            if isinstance(result, BaseException):
+                self._handler.fail(call, result)
+                continue
+            try:
+                responses[call] = self._handler._encode(result)
+            except BaseException as error:
+                self._handler.fail(call, error)
+        for call, response in responses.items():  # in one burst, so that they share the node's wake-ups
+            try:
+                call._settle()
+                call._reply(response)
+            except Exception as error:
+                self._handler.fail(call, error)
+
+
+class Gatherer:
+    """The calls of one method that wait for a batch, and its running batches. It belongs to the event loop."""
+
+    def __init__(self, host: _Attachment, handler: Handler, batching: Batching) -> None:
+        self._host, self._loop, self._handler, self._batching = host, host.loop, handler, batching
+        self._pool = host.pool_of(Places(batching.concurrent_batches))
+        self._context = contextvars.copy_context()  # or a batch would inherit the ContextVars of the one before
+        self._waiting: dict[Call, tuple[bytes, float]] = {}  # oldest first, each with the time at which its wait ends
+        self._running: set[_Batch] = set()
+        self._timer: asyncio.Handle | None = None
+        self._timer_s = math.inf
+
+    def add(self, call: Call, data: bytes) -> None:
+        left_s = call.time_left
+        due_s = self._loop.time() + min(self._batching.max_wait, math.inf if left_s is None else left_s / 2)
+        self._waiting[call] = data, due_s
+        self.look_at(0 if self._cannot_grow() else due_s)
+
+    def withdraw(self, call: Call) -> asyncio.Task[None] | None:
+        """For a cancelled call of any method. Returns the task of its batch, once, if no caller waits for that any more."""
+        if self._waiting.pop(call, None) is not None:
+            call._drop()
+        for batch in self._running:
+            if batch.task is not None and call in batch.calls and all(other.cancelled for other in batch.calls):
+                task, batch.task = batch.task, None
+                return task
+        return None
+
+    def look_at(self, when_s: float) -> None:
+        """Even a batch that is due begins only in the loop's next turn, so that calls which came together stay together."""
+        if when_s < self._timer_s and self._has_room():
+            if self._timer is not None:
+                self._timer.cancel()
+            self._timer, self._timer_s = self._loop.call_at(when_s, self._on_timer, context=self._context), when_s
+
+    def _has_room(self) -> bool:
+        return len(self._running) < self._batching.concurrent_batches
+
+    def _cannot_grow(self) -> bool:
+        return len(self._waiting) >= self._batching.max_size or self._host.is_draining
+
+    def _on_timer(self) -> None:
+        now_s = max(self._loop.time(), self._timer_s)  # uvloop rounds to milliseconds, and may be early
+        self._timer, self._timer_s = None, math.inf
+        self._begin_due(now_s)
+
+    def _begin_due(self, now_s: float) -> None:
+        while self._waiting and self._has_room():
+            if not self._cannot_grow() and (first_s := min(due_s for _, due_s in self._waiting.values())) > now_s:
+                self.look_at(first_s)
+                return
+            calls = list(itertools.islice(self._waiting, self._batching.max_size))
+            self._begin(_Batch(self._handler, {call: self._waiting.pop(call)[0] for call in calls}))
+
+    def _begin(self, batch: _Batch) -> None:
+        self._running.add(batch)
+        if self._handler.is_async:
+            batch.task = self._loop.create_task(batch.run_async())
+            batch.task.add_done_callback(lambda _: self._end(batch), context=self._context)
+        else:
+            self._pool.submit(self._in_thread, batch, None)
+
+    def _in_thread(self, batch: _Batch, _: None) -> None:
+        try:
+            batch.run()
+        finally:
+            with contextlib.suppress(RuntimeError):  # the batch has outlasted the drain, and the loop is closed
+                self._loop.call_soon_threadsafe(self._end, batch, context=self._context)
+
+    def _end(self, batch: _Batch) -> None:
+        batch.drop_pending()
+        self._running.remove(batch)
+        self._begin_due(self._loop.time())
