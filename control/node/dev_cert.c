@@ -30,18 +30,23 @@ static BIO *open_own(const char *name, mode_t forbidden) {
 static bool cert_is_good(const EVP_PKEY *key) {
   BIO *file = open_own(RN_DEV_CERT, 022);
   X509 *cert = file != NULL ? PEM_read_bio_X509(file, NULL, NULL, NULL) : NULL;
-  time_t later = time(NULL) + RENEW_S;
+  const time_t now = time(NULL);
   const bool good = cert != NULL && X509_check_private_key(cert, key) == 1 &&
-                    X509_cmp_current_time(X509_get0_notBefore(cert)) < 0 &&
-                    X509_cmp_time(X509_get0_notAfter(cert), &later) > 0;
+                    ASN1_TIME_cmp_time_t(X509_get0_notBefore(cert), now + 1) == -1 &&
+                    ASN1_TIME_cmp_time_t(X509_get0_notAfter(cert), now + RENEW_S) == 1;
   X509_free(cert);
   BIO_free(file);
   return good;
 }
 
 static bool add_name(X509 *cert, const char *field, const char *text) {
-  return X509_NAME_add_entry_by_txt(X509_get_subject_name(cert), field, MBSTRING_ASC,
-                                    (const unsigned char *)text, -1, -1, 0) == 1;
+  X509_NAME *name = X509_NAME_dup(X509_get_subject_name(cert));
+  const bool ok = name != NULL &&
+                  X509_NAME_add_entry_by_txt(name, field, MBSTRING_ASC, (const unsigned char *)text,
+                                             -1, -1, 0) == 1 &&
+                  X509_set_subject_name(cert, name) == 1;
+  X509_NAME_free(name);
+  return ok;
 }
 
 static bool add_extension(X509 *cert, int nid, const char *text) {

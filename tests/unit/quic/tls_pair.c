@@ -43,10 +43,12 @@ char *pair_cert(EVP_PKEY *key, const struct pair_cert_opt *opt) {
   X509_gmtime_adj(X509_getm_notBefore(x), -3600);
   X509_gmtime_adj(X509_getm_notAfter(x), 86400);
   X509_set_pubkey(x, key);
-  X509_NAME *name = X509_get_subject_name(x);
+  X509_NAME *name = X509_NAME_new();
   X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC, (const uint8_t *)opt->cn, -1, -1, 0);
   EVP_PKEY *issuer = opt->issuer != NULL ? opt->issuer : key;
   X509_NAME *issuer_name = X509_NAME_dup(name);
+  X509_set_subject_name(x, name);
+  X509_NAME_free(name);
   if (opt->issuer != NULL)
     X509_NAME_add_entry_by_txt(issuer_name, "O", MBSTRING_ASC, (const uint8_t *)"issuer", -1, -1,
                                0);
