@@ -4,10 +4,12 @@
 dpdk_whole = ['rte_bus_vdev', 'rte_mempool_ring', 'rte_net_bond', 'rte_net_null', 'rte_net_memif', 'rte_net_ring', 'rte_net_tap', 'rte_net_vhost', 'rte_net_virtio']
 dpdk_libs = ['rte_vhost', 'rte_gso', 'rte_cryptodev', 'rte_dmadev', 'rte_hash', 'rte_rcu', 'rte_timer', 'rte_bus_pci', 'rte_pci', 'rte_ethdev', 'rte_net', 'rte_mbuf', 'rte_mempool', 'rte_ring', 'rte_meter', 'rte_eal', 'rte_telemetry', 'rte_argparse',
              'rte_kvargs', 'rte_log']
+# Without this, the headers of a DPDK in another prefix would get the system's libraries.
+dpdk_dir = '-L' + dep_dpdk.get_variable('libdir')
 dep_dpdk_static = declare_dependency(
   dependencies: [dep_dpdk.partial_dependency(compile_args: true, includes: true).as_system(), dependency('threads'), dep_m,
                  cc.find_library('numa'), cc.find_library('dl')],
-  link_args: ['-Wl,--whole-archive,-l:lib' + '.a,-l:lib'.join(dpdk_whole) + '.a,--no-whole-archive',
+  link_args: [dpdk_dir, '-Wl,--whole-archive,-l:lib' + '.a,-l:lib'.join(dpdk_whole) + '.a,--no-whole-archive',
               '-Wl,--start-group,-l:lib' + '.a,-l:lib'.join(dpdk_libs) + '.a,--end-group'])
 
 # Each line of drivers.def names a file here.
@@ -26,9 +28,14 @@ port_dep = declare_dependency(link_with: port_lib, include_directories: inc,
   dependencies: [dep_dpdk_static, sys_dep, topo_dep, util_dep, dep_net])
 
 # The drivers of cards, for the programs that open one. control/host/check_device.c names their makers.
-card_drivers = ['rte_net_bnxt', 'rte_net_e1000', 'rte_net_ena', 'rte_net_gve', 'rte_net_i40e', 'rte_net_iavf', 'rte_net_ice', 'rte_net_igc', 'rte_net_ixgbe', 'rte_net_mlx5',
+card_drivers = ['rte_net_bnxt', 'rte_net_e1000', 'rte_net_ena', 'rte_net_gve', 'rte_net_i40e', 'rte_net_iavf', 'rte_net_ice', 'rte_net_ixgbe', 'rte_net_mlx5',
                 'rte_net_vmxnet3', 'rte_common_mlx5', 'rte_bus_auxiliary']
+card_libs = ['rte_security']
+if dep_dpdk.version().version_compare('<25.03') # later ones have these within e1000 and iavf
+  card_drivers += 'rte_net_igc'
+  card_libs += 'rte_common_iavf'
+endif
 cards_dep = declare_dependency(
   dependencies: [dependency('libibverbs'), dependency('libmlx5')],
   link_args: ['-Wl,--whole-archive,-l:lib' + '.a,-l:lib'.join(card_drivers) + '.a,--no-whole-archive',
-              '-Wl,--start-group,-l:lib' + '.a,-l:lib'.join(['rte_common_iavf', 'rte_security'] + dpdk_libs) + '.a,--end-group'])
+              '-Wl,--start-group,-l:lib' + '.a,-l:lib'.join(card_libs + dpdk_libs) + '.a,--end-group'])
