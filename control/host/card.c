@@ -68,6 +68,15 @@ static void find_unsafe_way(struct rn_host *h) {
   c->no_iommu = by_vfio || c->by_uio;
 }
 
+/* A UIO driver gives the card physical addresses, so an IOMMU must not translate them. */
+static bool works_on_igb_uio(const struct rn_host *h) {
+  const struct rn_card *c = &h->card;
+  return strcmp(c->driver, RN_CARD_IGB_UIO) == 0 &&
+         (c->group[0] == '\0' ||
+          strcmp(rn_host_read(h, "/sys/kernel/iommu_groups/%s/type", c->group).text, "identity") ==
+              0);
+}
+
 static void read_card(struct rn_host *h) {
   struct rn_card *c = &h->card;
   COPY(c->driver, rn_host_link(h, RN_HOST_PCI "%s/driver", c->pci).text);
@@ -79,8 +88,9 @@ static void read_card(struct rn_host *h) {
     COPY(c->interface, rn_host_match(h, 0, RN_HOST_PCI "%s/net/*", c->pci).text);
   if (c->interface[0] == '\0')
     COPY(c->interface, rn_host_match(h, 0, RN_HOST_PCI "%s/virtio*/net/*", c->pci).text);
-  /* Without an IOMMU, vfio makes up a group when it takes the card. */
-  if (c->group[0] != '\0')
+  if (works_on_igb_uio(h))
+    c->by_uio = c->no_iommu = true;
+  else if (c->group[0] != '\0') /* without an IOMMU, vfio makes up a group when it takes the card */
     c->no_iommu = strcmp(rn_host_read(h, "/sys/kernel/iommu_groups/%s/name", c->group).text,
                          "vfio-noiommu") == 0;
   else
@@ -188,7 +198,11 @@ const char *rn_card_name(const struct rn_card *c) {
   return c->interface[0] != '\0' ? c->interface : "machine";
 }
 
-const char *rn_card_holder(const struct rn_card *c) { return c->by_uio ? RN_CARD_UIO : "vfio-pci"; }
+const char *rn_card_holder(const struct rn_card *c) {
+  if (!c->by_uio)
+    return "vfio-pci";
+  return strcmp(c->driver, RN_CARD_IGB_UIO) == 0 ? RN_CARD_IGB_UIO : RN_CARD_UIO;
+}
 
 int rn_card_open(const struct rn_host *h, char *path) {
   const struct rn_card *c = &h->card;

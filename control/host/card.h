@@ -3,7 +3,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define RN_CARD_UIO "uio_pci_generic"
+#define RN_CARD_UIO     "uio_pci_generic"
+#define RN_CARD_IGB_UIO "igb_uio" /* DPDK's own module: we use it, but bind no card to it */
 
 struct rn_host;
 
@@ -24,8 +25,8 @@ struct rn_card {
   char interface[16];     /* in this network namespace */
   char driver[32];        /* of the kernel */
   char group[16];         /* number of the IOMMU group */
-  bool no_iommu;          /* the machine has none, and lets a process have the card all the same */
-  bool by_uio;            /* it does so through RN_CARD_UIO, not through vfio */
+  bool no_iommu;          /* none confines the card, and a process may have it all the same */
+  bool by_uio;            /* it gets the card through a UIO driver, not through vfio */
   char kernel_driver[32]; /* of the interface, also of a virtual one: "bonding", "veth" */
   bool is_veth;
   bool is_bond; /* of the kernel */

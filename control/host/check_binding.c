@@ -65,7 +65,10 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
   } else {
     rn_found(f, RN_CHECK_BROKEN, "%s has %s%s", c->pci,
              c->driver[0] != '\0' ? "the kernel's driver " : "no driver", c->driver);
-    rn_wanted(f, "%s", rn_card_holder(c));
+    rn_wanted(f, "%s%s", rn_card_holder(c),
+              is_bound(h, RN_CARD_IGB_UIO) ? "; or the kernel parameter iommu=pt, without which "
+                                             "the IOMMU blocks a card on " RN_CARD_IGB_UIO
+                                           : "");
     rn_command(f, "driverctl set-override %s %s", c->pci, rn_card_holder(c));
     f->by_init = true;
   }

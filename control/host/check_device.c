@@ -27,12 +27,24 @@ static const char *maker_of(int64_t vendor) {
 
 static bool applies(const struct rn_host *h) { return h->card.kind != RN_CARD_NONE; }
 
+/* Azure sends some frames past the virtual function, and takes it away for maintenance. */
+static bool is_below_netvsc(const struct rn_host *h) {
+  return strcmp(rn_host_link(h, "/sys/class/net/%s/master/device/driver", h->card.interface).text,
+                "hv_netvsc") == 0;
+}
+
 static void check_card(const struct rn_host *h, struct rn_finding *f) {
   const struct rn_card *c = &h->card;
   const char *maker = maker_of(c->vendor);
   if (rn_host_number(h, RN_HOST_PCI "%s/class", c->pci) >> 16 != CLASS_NETWORK) {
     rn_found(f, RN_CHECK_BROKEN, "%s is no network card", c->pci);
     rn_command(f, "lspci -D -d ::0200");
+  } else if (is_below_netvsc(h)) {
+    rn_found(f, RN_CHECK_BROKEN,
+             "%s accelerates an interface of Azure or Hyper-V, and gets only a part of its frames",
+             c->pci);
+    rn_wanted(f, "port.driver: af_xdp, with port.interface: %s",
+              rn_host_link(h, "/sys/class/net/%s/master", c->interface).text);
   } else if (maker == NULL) {
     rn_found(f, RN_CHECK_BROKEN, "the node has no driver for %s, a card of vendor %#06x", c->pci,
              (unsigned int)c->vendor);

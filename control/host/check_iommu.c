@@ -36,15 +36,14 @@ static void check_group(const struct rn_host *h, struct rn_finding *f) {
 static void check(const struct rn_host *h, struct rn_finding *f) {
   const struct rn_word lockdown = rn_host_read(h, "/sys/kernel/security/lockdown");
   if (h->card.by_uio && lockdown.text[0] != '\0' && strstr(lockdown.text, "[none]") == NULL) {
-    rn_found(f, RN_CHECK_BROKEN,
-             "the machine has no IOMMU, and its kernel is locked down, so " RN_CARD_UIO
-             " may not map a card");
-    rn_wanted(f, "Secure Boot turned off; or port.driver: af_xdp");
+    rn_found(f, RN_CHECK_BROKEN, "the kernel is locked down, so %s may not map a card",
+             rn_card_holder(&h->card));
+    rn_wanted(f, "Secure Boot turned off; or an IOMMU and vfio-pci; or port.driver: af_xdp");
   } else if (h->card.no_iommu) {
     rn_found(f, RN_CHECK_NOTE,
              "%s works without an IOMMU, which is unsafe: through the card, the data plane can "
              "read and write all memory of the machine",
-             h->card.by_uio ? RN_CARD_UIO : "vfio");
+             h->card.by_uio ? rn_card_holder(&h->card) : "vfio");
   } else if (h->card.group[0] == '\0') {
     rn_found(f, RN_CHECK_BROKEN, "the machine has no IOMMU, or it is off");
     rn_wanted(f, "VT-d or AMD-Vi turned on in the firmware, and on Intel the kernel parameter "

@@ -70,6 +70,11 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
     check_ice(h, f);
     return;
   }
+  if (strcmp(rn_card_holder(&h->card), RN_CARD_IGB_UIO) == 0) { /* /sys hides its parameter */
+    rn_found(f, RN_CHECK_NOTE, "an ena card sends slowly without write-combining");
+    rn_wanted(f, RN_CARD_IGB_UIO " loaded with wc_activate=1");
+    return;
+  }
   if (h->card.by_uio && strstr(rn_config_port_device(&h->cfg->port, h->member), POLLS) == NULL) {
     rn_found(f, RN_CHECK_BROKEN, RN_CARD_UIO " passes on no interrupts of an ena card");
     rn_wanted(f, "port.device: \"%s" POLLS "500\"", h->card.pci);

@@ -41,6 +41,10 @@
 #define QUEUES   BOND0 "queues/rx-0=|" BOND0 "queues/rx-1=|"
 #define BOND     BOND0 "bonding/mode=|" BOND0 "lower_ens1=|" QUEUES
 
+#define IGB_UIO   DEV "driver>../igb_uio|" DEV "uio/uio2=|/dev/uio2=|" DEV "config=|"
+#define DOMAIN_IS "/sys/kernel/iommu_groups/12/type="
+#define BELOW     "/sys/class/net/ens1/master>../eth1|/sys/class/net/eth1/device/driver>../"
+
 enum { FINE, NOTE, SLOW, BROKEN, UNKNOWN, NONE };
 
 static void shared(void) { m.cfg.port.mode = RN_CONFIG_MODE_SHARED; }
@@ -111,6 +115,8 @@ static const struct row {
   { "device", NIC, DEV "vendor=0x14e4", NULL, FINE, "Broadcom" },
   { "device", NIC, "", shared, BROKEN, "port.mode: owned" },
   { "device", NIC, MLX5, shared, FINE, "NVIDIA" },
+  { "device", NIC, MLX5 BELOW "hv_netvsc", shared, BROKEN, "af_xdp, with port.interface: eth1" },
+  { "device", NIC, MLX5 BELOW "virtio_net", shared, FINE, "NVIDIA" },
   { "device", "nic:net_tap0", "", NULL, NOTE, "stands in" },
   { "device", "nic:net_tap0", "", shared, BROKEN, "remote=" },
   { "device", "af_packet:eth9", "", NULL, BROKEN, "no network interface eth9" },
@@ -149,6 +155,7 @@ static const struct row {
   { "iommu", NIC, OTHER "vfio-pci", NULL, FINE, "" },
   { "iommu", NIC, "/sys/kernel/iommu_groups/12/name=vfio-noiommu|/dev/vfio/noiommu-12=", NULL, NOTE,
     "unsafe" },
+  { "iommu", NIC, IGB_UIO DEV "iommu_group", NULL, NOTE, "igb_uio works without an IOMMU" },
   { "iommu", NIC, ON_UIO, NULL, NOTE, "uio_pci_generic works without an IOMMU, which is unsafe" },
   { "iommu", NIC, ON_UIO LOCKDOWN "[none] integrity", NULL, NOTE, "unsafe" },
   { "iommu", NIC, ON_UIO LOCKDOWN "none [integrity]", NULL, BROKEN, "Secure Boot" },
@@ -170,6 +177,7 @@ static const struct row {
   { "model", NIC, DEV "device=0x1889", NULL, NONE, "" },
   { "model", NIC, ICE DEV "vendor=0x1af4", NULL, NONE, "" },
   { "model", NIC, DEV "vendor=0x1d0f", NULL, NOTE, "write-combining" },
+  { "model", NIC, IGB_UIO HAS_UIO DEV "vendor=0x1d0f", NULL, NOTE, "wc_activate=1" },
   { "model", NIC, ON_UIO DEV "vendor=0x1d0f", NULL, BROKEN, "control_path_poll_interval=500" },
   { "model", NIC ",control_path_poll_interval=9", ON_UIO DEV "vendor=0x1d0f", NULL, NOTE, "write" },
   { "model", XDP, ICE, NULL, NONE, "" },
@@ -193,6 +201,9 @@ static const struct row {
   { "binding", NIC, "", NULL, FINE, "vfio-pci" },
   { "binding", NIC, DEV "driver>../ice", NULL, BROKEN, "kernel's driver ice" },
   { "binding", NIC, DEV "driver", NULL, BROKEN, "no driver" },
+  { "binding", NIC, IGB_UIO HAS_UIO UNSAFE, NULL, FINE, "igb_uio" },
+  { "binding", NIC, IGB_UIO DOMAIN_IS "identity", NULL, FINE, "igb_uio" },
+  { "binding", NIC, IGB_UIO DOMAIN_IS "DMA-FQ", NULL, BROKEN, "iommu=pt" },
   { "binding", NIC, ON_UIO, NULL, FINE, "uio_pci_generic" },
   { "binding", NIC, ON_UIO UNSAFE, NULL, FINE, "uio_pci_generic" },
   { "binding", NIC, HAS_UIO DEV "driver>../ice", NULL, BROKEN, CARD " uio_pci_generic" },
