@@ -6,8 +6,8 @@ from_root = {'implicit_include_directories': false}
 # The configuration, for the processes, their tests and the generator of its documents.
 config_lib = static_library('rn_config',
   'config/app_names.c', 'config/config.c', 'config/config_access.c', 'config/config_balancing.c', 'config/config_calls.c', 'config/config_check.c', 'config/config_deprecated.c', 'config/config_diff.c', 'config/config_doubt.c', 'config/config_errors.c', 'config/config_expand.c',
-  'config/config_hint.c', 'config/config_oddity.c', 'config/config_otel.c', 'config/config_port.c', 'config/config_read.c', 'config/config_scan.c', 'config/config_value.c', 'config/config_yaml.c', 'config/otel_env.c', 'config/paths.c', 'config/users.c',
-  include_directories: inc, dependencies: [cluster_dep, config_values_dep, dep_fyaml, sys_dep, util_dep],
+  'config/config_hint.c', 'config/config_oddity.c', 'config/config_otel.c', 'config/config_port.c', 'config/config_read.c', 'config/config_scan.c', 'config/config_value.c', 'config/config_yaml.c', 'config/multus.c', 'config/otel_env.c', 'config/paths.c', 'config/users.c',
+  include_directories: inc, dependencies: [cluster_dep, config_values_dep, dep_fyaml, dep_yyjson, sys_dep, util_dep],
   kwargs: from_root)
 config_dep = declare_dependency(link_with: config_lib, include_directories: inc,
   dependencies: [cluster_dep, config_values_dep, dep_fyaml, sys_dep, util_dep])

@@ -5,7 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "control/config/multus.h"
+
 #define NAME_BYTES 128u
+#define MULTUS     "multus:"
 
 /* Bytes of a text, without a NUL. */
 struct span {
@@ -34,7 +37,8 @@ static size_t name_len(struct span s) {
   return n;
 }
 
-/* Takes the ${...} with which *rest begins, and sets *value. False: why says what is wrong. */
+/* Takes the ${...} with which *rest begins, and sets *value, which may then lie in why. False: why
+ * says what is wrong. */
 static bool take_variable(struct span *rest, struct span *value, char *why) {
   const char *end = memchr(rest->at, '}', rest->len);
   const struct span inside = { rest->at + 2, end != NULL ? (size_t)(end - rest->at) - 2 : 0 };
@@ -42,6 +46,13 @@ static bool take_variable(struct span *rest, struct span *value, char *why) {
   const struct span tail = after(inside, len);
   const bool has_default = begins(tail, ":-") && !rn_config_has_variable(tail.at, tail.len);
   char name[NAME_BYTES] = "";
+  if (begins(inside, MULTUS) && !has_default) {
+    const struct span query = after(inside, strlen(MULTUS));
+    const bool found = rn_multus_value(query.at, query.len, why, RN_CONFIG_EXPANDED_BYTES);
+    *value = (struct span){ why, strlen(why) };
+    *rest = after(*rest, inside.len + 3);
+    return found;
+  }
   if (len == 0 || len >= sizeof(name) || (tail.len > 0 && !has_default)) {
     snprintf(why, RN_CONFIG_EXPANDED_BYTES,
              "no variable; write ${NAME} or ${NAME:-DEFAULT}, or $${ for the two characters");
@@ -60,6 +71,7 @@ static bool take_variable(struct span *rest, struct span *value, char *why) {
 }
 
 bool rn_config_expand(const char *text, size_t len, char *out, size_t *out_len) {
+  char scratch[RN_CONFIG_EXPANDED_BYTES];
   size_t used = 0;
   for (struct span rest = { text, len }; rest.len > 0;) {
     struct span piece = { rest.at, 1 };
@@ -68,7 +80,8 @@ bool rn_config_expand(const char *text, size_t len, char *out, size_t *out_len) 
       rest = after(rest, 3);
     } else if (!begins(rest, "${")) {
       rest = after(rest, 1);
-    } else if (!take_variable(&rest, &piece, out)) {
+    } else if (!take_variable(&rest, &piece, scratch)) {
+      memcpy(out, scratch, strlen(scratch) + 1);
       return false;
     }
     if (piece.len >= RN_CONFIG_EXPANDED_BYTES - used) {

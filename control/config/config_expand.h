@@ -2,6 +2,7 @@
  *
  *   ${NAME}           the variable's value; an error if it is not set
  *   ${NAME:-DEFAULT}  the same, but DEFAULT if it is not set or empty
+ *   ${multus:N:FIELD} what Multus has given the pod on its network N (multus.h)
  *   $${               stands for ${
  *
  * Any other $ stands for itself. A variable's value is taken as it is: it is not read as YAML, and

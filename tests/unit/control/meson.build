@@ -2,7 +2,7 @@ pem_files_dep = declare_dependency(link_with: static_library('test_control_pem_f
 foreach row : [
   {'names': ['cert_chain', 'cert_pem', 'keys', 'sign'], 'deps': [control_keys_dep, pem_files_dep]},
   {'names': ['config', 'config_check', 'config_cluster', 'config_deprecated', 'config_doubt', 'config_expand', 'config_otel', 'config_reload',
-             'config_value', 'config_sample', 'config_yaml', 'users'],
+             'config_value', 'config_sample', 'config_yaml', 'multus', 'users'],
    'deps': config_dep, 'env': {'RN_SOURCE_ROOT': meson.project_source_root()}},
   {'names': ['capture', 'conn_ends', 'exporter', 'node', 'orders', 'reload', 'secrets', 'seeds', 'startup'], 'deps': [control_dep, pem_files_dep]},
   {'names': ['cert_files', 'child', 'handover', 'udp_guard', 'parent_req'], 'deps': parent_dep},
