@@ -57,7 +57,7 @@ control_lib = static_library('rn_control', control_features,
   'members/address_choice.c',
   'members/cluster_warnings.c', 'members/director_list.c', 'members/directory.c', 'members/event_log.c', 'members/membership.c', 'members/own_tags.c', 'members/resolver.c', 'members/seeds.c', 'members/state_file.c', 'members/worker_list.c',
   'records/exporter.c', 'records/log_line.c',
-  'monitor/http_host.c', 'monitor/metrics.c', 'monitor/page.c', page_c, 'monitor/status.c',
+  'monitor/cards.c', 'monitor/http_host.c', 'monitor/metrics.c', 'monitor/page.c', page_c, 'monitor/status.c',
   c_args: version_arg, include_directories: inc, dependencies: control_deps,
   kwargs: from_root)
 control_dep = declare_dependency(link_with: control_lib, include_directories: inc, dependencies: control_deps)

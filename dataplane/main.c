@@ -248,6 +248,7 @@ static int open_port(const struct rn_topo_view *view, const struct args *args, s
                                 .mbufs = packet_buffers(&t->config),
                                 .spins = t->config.lcores.idle == RN_CONFIG_IDLE_SPIN,
                                 .mtu_planned = rn_config_planned_mtu(&t->config),
+                                .xstats = rn_topo_xstats(view, 0),
                                 .go_on = go_on_waiting,
                                 .go_on_ctx = (void *)(uintptr_t)view };
   cfg.grant.page_fd = RN_TOPO_FD_XDP(t->lcore_count);

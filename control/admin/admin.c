@@ -12,6 +12,7 @@
 #include <yyjson.h>
 
 #include "control/apps/apps.h"
+#include "control/monitor/cards.h"
 #include "control/monitor/status.h"
 #include "control/records/records.h"
 #include "util/err.h"
@@ -378,6 +379,7 @@ static const struct rn_admin_request requests[] = {
   { "capture", .run = rn_admin_capture },
   { "calls", .run = rn_admin_calls },
   { "upgrade", .run = rn_admin_upgrade },
+  { "xstats", .json_of = rn_cards_json },
   { 0 },
 };
 const struct rn_admin_request *const rn_admin_tables[] = { requests, rn_admin_block_requests,

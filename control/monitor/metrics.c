@@ -9,6 +9,7 @@
 
 #include <rpcnet/context.h>
 
+#include "control/monitor/cards.h"
 #include "control/monitor/health.h"
 #include "control/members/membership.h"
 #include "sys/clock.h"
@@ -331,6 +332,32 @@ static void put_control(struct text *t, const struct rn_node *n) {
 #undef RN_METRIC
 }
 
+/* ---- cards ---- */
+
+static void put_cards(struct text *t, const struct rn_node *n) {
+  struct rn_xstats_card cards[RN_CONFIG_MEMBERS_MAX];
+  const struct rn_xstats_card *const end = cards + rn_cards_of(n, cards);
+  char name[RN_XSTATS_NAME_BYTES];
+  put_family(t, "rpcnet_card_xstats_total");
+  for (const struct rn_xstats_card *c = cards; c < end; c++) {
+    for (uint32_t i = 0; i < c->count; i++) {
+      const uint64_t value = rn_xstats_get(c, i, name);
+      put(t, "rpcnet_card_xstats_total{card=\"%s\",name=\"%s\"} %" PRIu64 "\n", c->name, name,
+          value);
+    }
+  }
+  put_family(t, "rpcnet_card_xstats_omitted");
+  for (const struct rn_xstats_card *c = cards; c < end; c++)
+    put(t, "rpcnet_card_xstats_omitted{card=\"%s\"} %" PRIu32 "\n", c->name, c->omitted);
+  put_family(t, "rpcnet_card_xstats_age_seconds");
+  for (const struct rn_xstats_card *c = cards; c < end; c++) {
+    if (c->interface[0] != '\0')
+      continue;
+    put(t, "rpcnet_card_xstats_age_seconds{card=\"%s\"}", c->name);
+    put_seconds(t, c->age_ns);
+  }
+}
+
 /* ---- deprecated names ---- */
 
 static uint64_t control_value(const struct rn_node *n, const char *wanted) {
@@ -408,6 +435,7 @@ char *rn_metrics_text(struct rn_node *n, size_t *len) {
     put_meters(&t, n, RN_METERS_OF_WORKERS);
     put_lcores(&t, n);
     put_waits(&t, n);
+    put_cards(&t, n);
   }
   rn_old_metrics(put_old, &(struct old_names){ &t, n });
   *len = t.len;

@@ -42,7 +42,8 @@ static uint32_t make_members(struct rn_port *p, const struct rn_port_config *cfg
     struct rn_bond_member *m = &bond.members[i];
     const struct rn_nic_place place = { .device = cfg->profile->members[i],
                                         .pci = cfg->grant.members[i].pci,
-                                        .interface = cfg->grant.members[i].interface };
+                                        .interface = cfg->grant.members[i].interface,
+                                        .member_idx = i };
     snprintf(m->name, sizeof(m->name), "%.*s", (int)strcspn(place.device, ","), place.device);
     m->open = rn_nic_make(&m->nic, &place, p, cfg, why, why_bytes) == RN_OK;
     if (!m->open) {

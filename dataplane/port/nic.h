@@ -89,6 +89,8 @@ struct rn_nic {
   uint64_t unsent_ns;    /* when it first had frames that it has not sent since; 0: it has none */
   uint64_t asked_ns;     /* when rn_nic_look last returned true */
   uint32_t unsent_looks; /* looks since unsent_ns that found further frames */
+  struct rn_xstats_page *xstats; /* NULL: the counters are not published */
+  uint64_t xstats_due_ns;
 
   /* One cache line for each lcore. */
   struct rn_nic_tx {
@@ -102,6 +104,7 @@ struct rn_nic_place {
   const char *device;    /* as port.device: a name, and DPDK's arguments after a comma */
   const char *pci;       /* replaces that name, unless it is empty */
   const char *interface; /* the kernel's device for the card; empty: there is none */
+  uint32_t member_idx;   /* in port.members; 0 without a bond */
 };
 
 /* For a driver's probe: the MTU and the buffers for this card. RN_OK; RN_ERR_NOENT or RN_ERR_SYS
@@ -137,6 +140,11 @@ void rn_nic_stopping(struct rn_nic *nic);
 /* The same, for good: other nodes may take the card. The ethdev stays open: rn_ethdev_remove closes
  * it. */
 void rn_nic_release(struct rn_nic *nic);
+
+/* ---- nic_xstats.c ---- */
+
+/* For rn_nic_look: copies the card's extended statistics to nic->xstats, once a second. */
+void rn_nic_publish(struct rn_nic *nic, uint64_t now_ns);
 
 /* ---- nic_filter.c ---- */
 

@@ -74,7 +74,7 @@ static int check_limits(struct rn_nic *nic, const struct rn_config_port *profile
   return RN_ERR_SYS;
 }
 
-/* Unlike vfio, uio_pci_generic lets any number of processes have a card. rn_card_open of
+/* Unlike vfio, a UIO driver lets any number of processes have a card. rn_card_open of
  * control/host sees this lock. False: another process has it. */
 static bool lock_card(struct rn_nic *nic, const char *pci) {
   struct flock lock = { .l_type = F_WRLCK };
@@ -118,6 +118,7 @@ int rn_nic_make(struct rn_nic *nic, const struct rn_nic_place *place, const stru
     return RN_ERR_SYS;
   }
   nic->model = rn_nic_model_of(nic->ethdev);
+  nic->xstats = cfg->xstats != NULL ? &cfg->xstats[place->member_idx] : NULL;
   rn_ethdev_name(nic->ethdev, nic->name, sizeof(nic->name));
   snprintf(nic->interface, sizeof(nic->interface), "%.15s", place->interface);
   nic->ifindex = if_nametoindex(nic->interface);
@@ -245,6 +246,7 @@ bool rn_nic_look(struct rn_nic *nic, uint64_t now_ns) {
   look_at_link(nic);
   if (rte_eth_stats_get(nic->ethdev, &st) != 0)
     return false;
+  rn_nic_publish(nic, now_ns);
   nic->missed += st.imissed > nic->card_missed ? st.imissed - nic->card_missed : 0;
   nic->card_missed = st.imissed;
   if (nic->model->tells_reset)

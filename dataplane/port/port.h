@@ -15,6 +15,7 @@
 #include "topo/grant.h"
 #include "topo/stats.h"
 #include "topo/topo.h"
+#include "topo/xstats.h"
 #include "util/err.h"
 #include "util/rss.h"
 
@@ -39,6 +40,8 @@ struct rn_port_config {
   bool promiscuous;     /* a card also takes frames for other MAC addresses than its own */
   bool spins;           /* no lcore will sleep, so a card needs no receive interrupts */
   uint16_t mtu_planned; /* rn_config_planned_mtu; 0: there is memory for every MTU */
+  /* Driver nic publishes the counters of each card in a page of this array. May be NULL. */
+  struct rn_xstats_page *xstats;
   /* Asked many times a second while open waits for a peer: false ends it. NULL: wait for ever. */
   bool (*go_on)(void *ctx);
   void *go_on_ctx;

@@ -5,6 +5,7 @@
  *   blob_off       certificate chain, trust anchors (PEM; never a private key)
  *   per lcore      ring lcore -> control, ring control -> lcore, statistics page
  *   per lcore      ring for captures (topo/capture.h)
+ *   per card       its extended statistics (topo/xstats.h)
  *
  * It is one memfd, sealed against shrinking and growing, and has no name in any file system. Each
  * start of the data plane gets a new region, so a data plane that died leaves nothing to repair. */

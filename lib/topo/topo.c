@@ -9,6 +9,7 @@
 #include "topo/calls.h"
 #include "topo/capture.h"
 #include "topo/settings.h"
+#include "topo/xstats.h"
 #include "topo_layout.h"
 #include "util/err.h"
 #include "util/layout.h"
@@ -48,6 +49,15 @@ static struct rn_ring_size ring_of(const struct rn_config *c) {
                                 .bytes_cap = pow2_at_least(512 * jobs + gossip, 65536, 1u << 25) };
 }
 
+static uint32_t cards_of(const struct rn_config *c) {
+  return c->port.driver == RN_CONFIG_DRIVER_nic ? rn_config_port_devices(&c->port) : 0;
+}
+
+/* The pages of the cards end the region. */
+static uint64_t xstats_bytes(const struct rn_config *c) {
+  return round_up(cards_of(c) * sizeof(struct rn_xstats_page), PAGE);
+}
+
 /* Fills in all that is computed from the configuration and the sizes of the PEM texts. Each lcore's
  * memory starts on a page of its own. Returns the region's size. */
 static uint64_t lay_out(struct rn_topo *t, struct rn_region_hdr *hdr, uint64_t cert_bytes,
@@ -77,7 +87,7 @@ static uint64_t lay_out(struct rn_topo *t, struct rn_region_hdr *hdr, uint64_t c
     t->lcores[i].calls = topo_place(&at, rn_ring_footprint(RN_CALLS_RING_SIZE), PAGE);
     t->lcores[i].capture = topo_place(&at, rn_ring_footprint(RN_CAPTURE_RING_SIZE), PAGE);
   }
-  hdr->total_bytes = round_up(at, PAGE);
+  hdr->total_bytes = round_up(at, PAGE) + xstats_bytes(c);
   return hdr->total_bytes;
 }
 
@@ -247,6 +257,13 @@ int rn_topo_calls_rx(const struct rn_topo_view *v, uint32_t idx, struct rn_ring_
 struct rn_stats_page *rn_topo_stats(const struct rn_topo_view *v, uint32_t idx) {
   RN_ASSERT(idx < v->topo.lcore_count);
   return (struct rn_stats_page *)(v->base + v->topo.lcores[idx].stats.off);
+}
+
+struct rn_xstats_page *rn_topo_xstats(const struct rn_topo_view *v, uint32_t idx) {
+  const struct rn_config *c = &v->topo.config;
+  if (idx >= cards_of(c))
+    return NULL;
+  return (struct rn_xstats_page *)(v->base + v->bytes - xstats_bytes(c)) + idx;
 }
 
 static struct rn_topo_blob blob(const struct rn_topo_view *v, const struct rn_topo_span *s) {

@@ -10,6 +10,7 @@
  *           come only from imitated_card_receive, and sent frames are dropped
  *   faults  what is wrong with the card, whatever the node does (enum card_fault)
  *   panel   a file with the names of further faults, which the card reads 20 times a second
+ *   xstats  the number of further extended statistics: filler_N has the value N
  *   remote  for rpcnetd: an interface that stands for the kernel's interface of an mlx5 card
  *
  * The name begins with net_tap, so that the node asks for neither a PCI device nor huge pages.
@@ -149,6 +150,8 @@ struct card {
   uint16_t vlan;
   struct rn_rss rss;
   struct rte_eth_stats stats;
+  uint64_t oversize; /* received frames above the MTU */
+  uint32_t fillers;  /* xstats= */
   rte_eth_dev_cb_fn on_reset;
   void *on_reset_ctx;
   struct card_queue queues[CARD_QUEUES];

@@ -159,6 +159,7 @@ static const char *take_args(struct card *c, const char *args) {
   if (!read_faults(value_of(args, "faults", text), &c->fixed_faults))
     return "no such fault";
   c->faults = c->fixed_faults;
+  c->fillers = (uint32_t)strtoul(value_of(args, "xstats", text), NULL, 10);
   if (value_of(args, "iface", text)[0] != '\0' && !open_tap(c, text))
     return "the tap cannot be opened";
   if (value_of(args, "panel", text)[0] == '\0')

@@ -214,6 +214,38 @@ int wrap_rte_eth_stats_get(uint16_t ethdev, struct rte_eth_stats *stats) {
   return 0;
 }
 
+/* As with igb, rx_missed_errors comes twice: from DPDK, and from the driver. */
+static const char *const xstat_names[] = { "rx_good_packets", "tx_good_packets", "rx_missed_errors",
+                                           "rx_missed_errors", "rx_oversize_errors" };
+#define XSTATS ((unsigned int)RTE_DIM(xstat_names))
+
+WRAP(rte_eth_xstats_get_names);
+int wrap_rte_eth_xstats_get_names(uint16_t ethdev, struct rte_eth_xstat_name *names,
+                                  unsigned int room) {
+  CARD_OR(rte_eth_xstats_get_names, ethdev, names, room);
+  const unsigned int count = XSTATS + c->fillers;
+  for (unsigned int i = 0; i < count && count <= room; i++) {
+    if (i < XSTATS)
+      (void)snprintf(names[i].name, sizeof(names[i].name), "%s", xstat_names[i]);
+    else
+      (void)snprintf(names[i].name, sizeof(names[i].name), "filler_%u", i - XSTATS);
+  }
+  return (int)count;
+}
+
+WRAP(rte_eth_xstats_get);
+int wrap_rte_eth_xstats_get(uint16_t ethdev, struct rte_eth_xstat *xstats, unsigned int room) {
+  CARD_OR(rte_eth_xstats_get, ethdev, xstats, room);
+  const unsigned int count = XSTATS + c->fillers;
+  pthread_mutex_lock(&c->lock);
+  const uint64_t values[XSTATS] = { c->stats.ipackets, c->stats.opackets, c->stats.imissed,
+                                    c->stats.imissed, c->oversize };
+  pthread_mutex_unlock(&c->lock);
+  for (unsigned int i = 0; i < count && count <= room; i++)
+    xstats[i] = (struct rte_eth_xstat){ .id = i, .value = i < XSTATS ? values[i] : i - XSTATS };
+  return (int)count;
+}
+
 WRAP(rte_eth_dev_callback_register);
 int wrap_rte_eth_dev_callback_register(uint16_t ethdev, enum rte_eth_event_type event,
                                        rte_eth_dev_cb_fn fn, void *ctx) {

@@ -173,6 +173,7 @@ void card_receive(struct card *c, const uint8_t *frame, uint32_t len) {
   const struct frame f = parse(frame, len);
   pthread_mutex_lock(&c->lock);
   const struct card_rule *rule = rule_for(c, &f);
+  c->oversize += c->started && len - RTE_ETHER_HDR_LEN - RTE_VLAN_HLEN > c->mtu;
   if (!is_lost(c, &f) && (rule != NULL || passes_filters(c, &f))) {
     struct card_queue *q = &c->queues[queue_for(c, &f, rule)];
     struct rte_mbuf *m = is_full(q) || is_stalled(c) ? NULL : into_buffers(c, q->pool, frame, len);

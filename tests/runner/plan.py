@@ -189,7 +189,7 @@ INTEROP = [
 
 # These run one at a time, in this order.
 LONG_PROGRAMS = [
-    *(f"tests/guest/{name}.sh" for name in ("nic", "bond", "no_iommu", "shared", "interfaces", "container", "line_rate")),
+    *(f"tests/guest/{name}.sh" for name in ("nic", "xstats", "bond", "no_iommu", "shared", "interfaces", "container", "line_rate")),
     *(f"tests/arm64/{name}.sh" for name in ("units", "client", "node")),
     "tests/package/dev.sh",
     "tests/package/install.sh",

@@ -21,6 +21,7 @@ from nodes import BUILD, PATIENCE_S, check, until
 from wiring import add_address, mac_of
 
 MODELS = ("mlx5", "ice", "i40e", "iavf", "ixgbe", "ena", "gve", "bnxt", "igb")
+HTTP = {"enabled": True, "listen": "127.0.0.1:9464", "timeout": "1m"}
 IP4, IP6 = "192.0.2.1:8080", "[fd00::1]:8080"
 
 
@@ -135,6 +136,50 @@ def a_card_without_an_address_takes_its_interfaces(world):
     node = beside_interface(world, ",faults=no_mac")
     check(mac_of(node.place, "eth0") in node.place.run("ip", "neighbour", "show", "192.0.2.1"), "the node has another MAC address")
     check("CAP_NET_ADMIN" in node.log(), "the log does not name the cause")
+    check("ethtool -S eth0" in node.ctl("xstats"), "xstats does not say where the counters are")
+
+
+def xstats(node):
+    return {card["card"]: card["xstats"] for card in node.try_ask("xstats").get("cards", [])}
+
+
+def scrape(node):
+    """The series of the cards."""
+    text = node.place.run("curl", "-sS", "http://127.0.0.1:9464/metrics")
+    lines = [line.split() for line in text.splitlines() if line.startswith("rpcnet_card_")]
+    check(len(lines) == len(dict(lines)), "a series comes twice")
+    return {series: float(value) for series, value in lines}
+
+
+@case
+def xstats_reach_rpcnetctl_and_prometheus(world):
+    node = on_card(world, "igb", wire_mtu=9000, http=HTTP)
+    node.start()
+    calls(node)
+    check("rx_oversize_errors" not in node.ctl("xstats") and "rx_oversize_errors" in node.ctl("xstats", "--all"), "zeros are not left to --all")
+    node.place.run("bash", "-c", "for _ in 1 2 3; do printf %2000s >/dev/udp/192.0.2.1/9; done")
+
+    def counted():
+        return xstats(node).get("net_tap_card0", {}).get("rx_oversize_errors") == 3
+
+    until(counted, PATIENCE_S, lambda: f"three long frames are counted: {xstats(node)}", 0.3)
+    check(["rx_oversize_errors", "3"] in [line.split() for line in node.ctl("xstats").splitlines()], "the table lacks them")
+    check(scrape(node)['rpcnet_card_xstats_total{card="net_tap_card0",name="rx_oversize_errors"}'] == 3, "Prometheus lacks them")
+    os.kill(node.pids()["control"], signal.SIGKILL)
+    until(counted, PATIENCE_S, "the next rpcnet-control has them", 0.3)
+
+
+@case
+def xstats_of_a_bond_are_by_member_and_limited(world):
+    members = ["net_tap_card0,model=none", "net_tap_card1,model=ice,xstats=2", "net_tap_card2,model=ice,xstats=1030"]
+    node = on_card(world, "ice", port={"device": "", "bond": "active_backup", "members": members}, lcores={"count": 1}, http=HTTP)
+    node.start()
+    sizes = {card: len(values) for card, values in xstats(node).items()}
+    check(sizes == {"net_tap_card1": 6, "net_tap_card2": 1024}, f"the members have {sizes} counters")
+    series = scrape(node)
+    check(series['rpcnet_card_xstats_total{card="net_tap_card2",name="filler_1019"}'] == 1019, "the last counter is wrong")
+    check([series[f'rpcnet_card_xstats_omitted{{card="{card}"}}'] for card in sizes] == [0, 10], "omitted counters are not counted")
+    check("no room for 10 further" in node.ctl("xstats"), "the table does not mention them")
 
 
 @case

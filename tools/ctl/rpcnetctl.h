@@ -14,6 +14,7 @@
  *   rpcnetctl_report.c    the command that collects all for a request for help
  *   rpcnetctl_port.c      the command that checks and prepares the machine
  *   rpcnetctl_upgrade.c   the command that replaces rpcnetd and rpcnet-control
+ *   rpcnetctl_xstats.c    the command about the card's own counters
  *   rpcnetctl_commands.c  the tables of lib/schema/commands.def
  *   rpcnetctl_line.c      reads the command line
  *   rpcnetctl_help.c      prints help
@@ -114,6 +115,7 @@ void rn_ctl_print_nothing(FILE *out, yyjson_val *result);
 void rn_ctl_print_status(FILE *out, yyjson_val *result);
 /* Values that are zero on every lcore are left out unless all is set. */
 void rn_ctl_print_stats(FILE *out, yyjson_val *result, bool all);
+void rn_ctl_print_xstats(FILE *out, yyjson_val *result);
 void rn_ctl_print_secrets(FILE *out, yyjson_val *result);
 void rn_ctl_print_reload(FILE *out, yyjson_val *result);
 /* Prints the warnings of an answer about keys that begin with prefix. */

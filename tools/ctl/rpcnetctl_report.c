@@ -59,6 +59,7 @@ static const struct question {
   { "routes", "{\"request\": \"workers\"}", print_as_json, false },
   { "events", "{\"request\": \"events\"}", print_as_json, false },
   { "applications", "{\"request\": \"apps\"}", print_as_json, false },
+  { "cards", "{\"request\": \"xstats\"}", rn_ctl_print_xstats, false },
   { "turns", "{\"request\": \"turns\"}", rn_ctl_print_turns, false },
   { "traces", "{\"request\": \"trace\", \"count\": 50}", print_calls, true },
   { "connections", "{\"request\": \"connections\", \"limit\": 200}", rn_ctl_print_connections,
