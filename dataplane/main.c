@@ -201,7 +201,8 @@ static int start_eal(const struct rn_topo *t, const struct rn_port_grant *grant,
                                .memory_mb = t->memory_mb,
                                .hugepages = t->config.memory.hugepages,
                                .nic = rn_config_port_is_card(&t->config.port),
-                               .no_iommu = grant->no_iommu };
+                               .no_iommu = grant->no_iommu,
+                               .grant = grant };
   for (uint32_t i = 0; i < t->lcore_count; i++)
     cfg.cpus[i] = t->lcores[i].cpu;
   const struct rn_tsc_pair before = rn_tsc_read();
@@ -329,11 +330,13 @@ static int set_up_all(const struct start *start, struct rn_port *port, struct rn
     return RN_ERR_CRYPTO;
   }
   for (uint32_t i = 0; i < count; i++) {
+    rn_eal_move_to(i);
     int err = rn_lcore_setup(&lcores[i], &shared, i, why, why_bytes);
     if (err != RN_OK)
       return err;
     rn_lcore_memory_trim(&lcores[i]);
   }
+  rn_eal_move_to(0);
   *out = lcores;
   return rn_modules_start(rn_module_list, &view->topo, shared.modules, why, why_bytes);
 }

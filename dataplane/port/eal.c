@@ -5,13 +5,17 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <rte_eal.h>
 #include <rte_errno.h>
 #include <rte_launch.h>
 #include <rte_lcore.h>
 #include <rte_log.h>
+#include <rte_malloc.h>
+#include <rte_memory.h>
 
+#include "config/table.h"
 #include "sys/cpuset.h"
 #include "sys/log.h"
 
@@ -91,11 +95,170 @@ static void build(struct args *a, const struct rn_eal_config *cfg) {
   } else {
     arg(a, "--no-huge");
     arg(a, "--no-shconf");
+    arg(a, "-m");
+    arg(a, "%u", cfg->memory_mb);
   }
-  arg(a, "-m");
-  arg(a, "%u", cfg->memory_mb);
   arg(a, "--log-level=*:%s", rn_log_enabled(RN_LOG_DEBUG) ? "info" : "warning");
 }
+
+/* ---- NUMA nodes and huge pages (docs/internals/placement.md) ----
+ *
+ * EAL's options -m and --socket-mem choose the page size by what the machine has free, whatever the
+ * control group allows. So EAL starts without memory, and we make its heaps grow.
+ * control/host/pages.c predicts the outcome. */
+
+#define MIB        ((size_t)1 << 20)
+#define HEAP_BYTES 4096u /* more than a heap adds to a block */
+
+/* Only rn_eal_init writes it. */
+static struct {
+  uint32_t lcore_count;
+  int32_t cpus[RN_TOPO_LCORES_MAX];
+  int nodes[RN_TOPO_LCORES_MAX];
+  bool spread; /* pinned lcores are on several NUMA nodes */
+  bool hugepages;
+  bool has_pages[RTE_MAX_NUMA_NODES];
+  int home; /* stands in for the NUMA nodes without pages */
+} numa;
+
+/* DPDK calls ours in place of these two functions of its own (--wrap in meson.build). They are not
+ * in its public headers: compare them with each new version. 24.11 and 25.11 agree. */
+void *dpdk_alloc(size_t bytes, int node, unsigned int flags, size_t align, size_t bound,
+                 bool contiguous) __asm__("__real_malloc_heap_alloc");
+void *rn_eal_alloc(size_t bytes, int node, unsigned int flags, size_t align, size_t bound,
+                   bool contiguous) __asm__("__wrap_malloc_heap_alloc");
+unsigned int dpdk_node_of_cpu(unsigned int cpu) __asm__("__real_eal_cpu_socket_id");
+unsigned int rn_eal_node_of_cpu(unsigned int cpu) __asm__("__wrap_eal_cpu_socket_id");
+
+static int node_with_pages(int node) {
+  return node >= 0 && node < RTE_MAX_NUMA_NODES && numa.has_pages[node] ? node : numa.home;
+}
+
+/* Drivers insist on memory of their card's NUMA node, which a container may not get. Here the node
+ * becomes a preference. Higher numbers are heaps of external memory. */
+__attribute__((used)) void *rn_eal_alloc(size_t bytes, int node, unsigned int flags, size_t align,
+                                         size_t bound, bool contiguous) {
+  if (!numa.hugepages || node >= RTE_MAX_NUMA_NODES)
+    return dpdk_alloc(bytes, node, flags, align, bound, contiguous);
+  void *mem = dpdk_alloc(bytes, node_with_pages(node), flags, align, bound, contiguous);
+  return mem != NULL ? mem : dpdk_alloc(bytes, SOCKET_ID_ANY, flags, align, bound, contiguous);
+}
+
+/* EAL makes heaps only for the NUMA nodes of the first RTE_MAX_LCORE cores, which may all be on one
+ * socket. So the last of these cores each name one node. rn_eal_alloc makes the wrong answers
+ * harmless. */
+__attribute__((used)) unsigned int rn_eal_node_of_cpu(unsigned int cpu) {
+  const unsigned int node = RTE_MAX_LCORE - 1 - cpu;
+  char path[64];
+  if (!numa.hugepages || node >= RTE_MAX_NUMA_NODES)
+    return dpdk_node_of_cpu(cpu);
+  snprintf(path, sizeof(path), "/sys/devices/system/node/node%u/hugepages", node);
+  return access(path, F_OK) == 0 ? node : dpdk_node_of_cpu(cpu);
+}
+
+/* The NUMA node of the first card, or else the one on which this thread runs. */
+static int node_of_unpinned(const struct rn_port_grant *g) {
+  const char *pci = g == NULL ? "" : g->member_count > 0 ? g->members[0].pci : g->pci;
+  char path[64];
+  int node = -1;
+  snprintf(path, sizeof(path), "/sys/bus/pci/devices/%.15s/numa_node", pci);
+  FILE *f = fopen(path, "re");
+  if (f == NULL || fscanf(f, "%9d", &node) != 1 || node < 0 || node >= RTE_MAX_NUMA_NODES)
+    node = (int)dpdk_node_of_cpu((unsigned int)sched_getcpu());
+  if (f != NULL)
+    fclose(f);
+  return node;
+}
+
+static void find_nodes(const struct rn_eal_config *cfg) {
+  const int unpinned = cfg->hugepages ? node_of_unpinned(cfg->grant) : 0;
+  numa.lcore_count = cfg->lcore_count;
+  numa.hugepages = cfg->hugepages;
+  for (uint32_t i = 0; i < cfg->lcore_count; i++) {
+    const int32_t cpu = numa.cpus[i] = cfg->cpus[i];
+    numa.nodes[i] = cpu >= 0 ? (int)dpdk_node_of_cpu((unsigned int)cpu) : unpinned;
+    numa.spread |= numa.cpus[0] >= 0 && numa.nodes[i] != numa.nodes[0];
+  }
+  numa.home = numa.nodes[0];
+}
+
+int rn_eal_node(uint32_t idx) {
+  return numa.hugepages ? node_with_pages(numa.nodes[idx < numa.lcore_count ? idx : 0])
+                        : SOCKET_ID_ANY;
+}
+
+void rn_eal_move_to(uint32_t idx) {
+  const int32_t cpu = numa.cpus[idx < numa.lcore_count ? idx : 0];
+  cpu_set_t one;
+  if (!numa.spread || cpu < 0)
+    return;
+  CPU_ZERO(&one);
+  CPU_SET((size_t)cpu, &one);
+  (void)sched_setaffinity(0, sizeof(one), &one);
+}
+
+static size_t heap_mb(int node) {
+  struct rte_malloc_socket_stats stats;
+  return rte_malloc_get_socket_stats(node, &stats) == 0 ? stats.heap_totalsz_bytes / MIB : 0;
+}
+
+static size_t all_heaps_mb(void) { return rte_eal_get_physmem_size() / MIB; }
+
+/* The flag is the one that -m sets. Inside the sandbox, a heap could not get a page back. */
+static int keep_page(const struct rte_memseg_list *list, const struct rte_memseg *page, void *ctx) {
+  (void)list, (void)ctx;
+  ((struct rte_memseg *)(uintptr_t)page)->flags |= RTE_MEMSEG_FLAG_DO_NOT_FREE;
+  return 0;
+}
+
+/* Makes the heap of a NUMA node grow to wanted_mb, or as far as it can. It asks for one block, for
+ * which DPDK finds the smallest page size that suffices. If that fails, it goes page by page. */
+static void grow_heap(int node, size_t wanted_mb) {
+  void **blocks = NULL; /* each begins with a pointer to the one before */
+  bool at_once = true;
+  for (size_t mb; (mb = heap_mb(node)) < wanted_mb;) {
+    void **block =
+        dpdk_alloc((at_once ? wanted_mb - mb : 2) * MIB - HEAP_BYTES, node, 0, 1, 0, false);
+    if (block != NULL) {
+      *block = blocks;
+      blocks = block;
+    } else if (at_once) {
+      at_once = false;
+    } else {
+      break;
+    }
+  }
+  (void)rte_memseg_walk(keep_page, NULL);
+  while (blocks != NULL) {
+    void **before = *blocks;
+    rte_free(blocks);
+    blocks = before;
+  }
+}
+
+/* Takes each lcore's part from its own NUMA node, and what is missing there from any other. False:
+ * there is too little. */
+static bool take_huge_pages(uint32_t memory_mb) {
+  size_t wanted_mb[RTE_MAX_NUMA_NODES] = { 0 };
+  for (uint32_t i = 0; i < numa.lcore_count; i++)
+    wanted_mb[numa.nodes[i]] += rn_config_memory_part_mb(memory_mb, i, numa.lcore_count);
+  for (uint32_t i = 0; i < numa.lcore_count; i++) {
+    rn_eal_move_to(i); /* a container may forbid the system calls by which DPDK chooses a node */
+    grow_heap(numa.nodes[i], wanted_mb[numa.nodes[i]]);
+    wanted_mb[numa.nodes[i]] = 0;
+  }
+  rn_eal_move_to(0);
+  for (int node = 0; node < RTE_MAX_NUMA_NODES; node++) {
+    if (all_heaps_mb() < memory_mb)
+      grow_heap(node, heap_mb(node) + memory_mb - all_heaps_mb());
+    numa.has_pages[node] = heap_mb(node) > 0;
+    if (numa.has_pages[node] && heap_mb(numa.home) == 0)
+      numa.home = node;
+  }
+  return all_heaps_mb() >= memory_mb;
+}
+
+/* ---- the start ---- */
 
 /* DPDK's log stream: writes its lines to our log. */
 static ssize_t log_write(void *cookie, const char *buf, size_t len) {
@@ -143,12 +306,20 @@ int rn_eal_init(const struct rn_eal_config *cfg, char *why, size_t why_bytes) {
     return RN_ERR_SYS;
   log_to_ours();
   build(&a, cfg);
-  if (rte_eal_init(a.argc, a.argv) >= 0)
-    return RN_OK;
-  const char *hint = cfg->hugepages ? "; are huge pages reserved (vm.nr_hugepages)?" : "";
-  snprintf(why, why_bytes, "DPDK cannot start with %u MiB of packet memory: %s%s", cfg->memory_mb,
-           rte_strerror(rte_errno), hint);
-  return RN_ERR_SYS;
+  find_nodes(cfg);
+  if (rte_eal_init(a.argc, a.argv) < 0) {
+    snprintf(why, why_bytes, "DPDK cannot start with %u MiB of packet memory: %s%s", cfg->memory_mb,
+             rte_strerror(rte_errno),
+             cfg->hugepages ? "; rpcnetctl port check says whether huge pages are missing" : "");
+    return RN_ERR_SYS;
+  }
+  if (cfg->hugepages && !take_huge_pages(cfg->memory_mb)) {
+    snprintf(why, why_bytes,
+             "the kernel grants %zu of %u MiB of huge pages; rpcnetctl port check says why",
+             all_heaps_mb(), cfg->memory_mb);
+    return RN_ERR_SYS;
+  }
+  return RN_OK;
 }
 
 int rn_eal_run(int (*fn)(void *arg), void *const *args, uint32_t lcore_count) {

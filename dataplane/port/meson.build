@@ -24,6 +24,7 @@ port_lib = static_library('rn_port',
   include_directories: inc, dependencies: [dep_dpdk_static.partial_dependency(compile_args: true, includes: true), sys_dep, topo_dep, util_dep, dep_net])
 port_dep = declare_dependency(link_with: port_lib, include_directories: inc,
   link_args: ['-Wl,--wrap=vhost_user_msg_handler', '-Wl,--wrap=recv', # vhost_gate.c, vhost_hangup.c
+              '-Wl,--wrap=malloc_heap_alloc', '-Wl,--wrap=eal_cpu_socket_id', # eal.c
               '-Wl,--wrap=rte_eth_link_get_nowait'], # bond_watch.c
   dependencies: [dep_dpdk_static, sys_dep, topo_dep, util_dep, dep_net])
 

@@ -9,12 +9,12 @@
 
 #include <rte_eal.h>
 #include <rte_errno.h>
-#include <rte_lcore.h>
 #include <rte_mbuf.h>
 #include <rte_mbuf_pool_ops.h>
 
 #include "dataplane/port/bond.h"
 #include "dataplane/port/drivers.h"
+#include "dataplane/port/eal.h"
 #include "sys/memfd.h"
 #include "topo/xdp_page.h"
 
@@ -29,16 +29,6 @@ static const struct {
 /* Packet buffers that a pool keeps ready for its lcore, which takes them without atomic operations.
  * Enough for the burst that a turn receives and the one that it sends. */
 #define CACHE 256u
-
-/* The NUMA node of the core that lcore idx is pinned to. */
-static int node_of(uint16_t idx) {
-  const rte_cpuset_t cpus = rte_lcore_cpuset(idx);
-  for (unsigned int cpu = 0; cpu < RTE_MAX_LCORE && CPU_COUNT(&cpus) == 1; cpu++) {
-    if (CPU_ISSET(cpu, &cpus))
-      return (int)rte_lcore_to_socket_id(cpu);
-  }
-  return SOCKET_ID_ANY;
-}
 
 static const char *new_pool_name(char name[RTE_MEMPOOL_NAMESIZE]) {
   static unsigned int pools; /* names are never used twice */
@@ -80,25 +70,21 @@ static struct rte_mempool *make_private_pool(uint32_t mbufs, uint32_t room) {
   return NULL;
 }
 
-/* Makes the pool on the NUMA node of lcore idx, or on any node if there is no memory there. */
 static struct rte_mempool *make_pool(uint16_t idx, uint32_t mbufs, uint32_t room) {
   char name[RTE_MEMPOOL_NAMESIZE];
-  struct rte_mempool *pool = NULL;
-  const int nodes[] = { node_of(idx), SOCKET_ID_ANY };
-  for (size_t i = 0; i < 2 && pool == NULL; i++) {
-    pool = rte_pktmbuf_pool_create(new_pool_name(name), mbufs, CACHE, 0,
-                                   (uint16_t)(RTE_PKTMBUF_HEADROOM + room), nodes[i]);
-  }
-  return pool;
+  return rte_pktmbuf_pool_create(new_pool_name(name), mbufs, CACHE, 0,
+                                 (uint16_t)(RTE_PKTMBUF_HEADROOM + room), rn_eal_node(idx));
 }
 
 static int make_pools(struct rn_port *p, const struct rn_port_config *cfg, char *why,
                       size_t why_bytes) {
   uint32_t room = p->info.frame_bytes > 2048 ? p->info.frame_bytes : 2048;
   for (uint16_t i = 0; i < cfg->queues && p->info.frame_bytes > 0; i++) {
+    rn_eal_move_to(i);
     p->pools[i] = (p->driver->copies || p->info.copies) && !rte_eal_has_hugepages()
                       ? make_private_pool(cfg->mbufs, room)
                       : make_pool(i, cfg->mbufs, room);
+    rn_eal_move_to(0);
     if (p->pools[i] == NULL) {
       snprintf(why, why_bytes,
                "%u packet buffers of %u bytes for queue %u do not fit the packet memory: %s",

@@ -87,9 +87,22 @@ struct rn_config_key {
   uint64_t dflt, min, max;
 };
 
-/* Whether k is a timeout that takes the word auto, and n stands for that word. */
+/* lcores.cores: auto is a list with this one element. */
+#define RN_CONFIG_CORES_AUTO UINT32_MAX
+
+/* Whether k is a timeout or a list that takes the word auto, and n stands for that word. */
 static inline bool rn_config_is_auto(const struct rn_config_key *k, uint64_t n) {
-  return n == RN_CONFIG_AUTO_NS && k->dflt == n;
+  return n == (k->count_max > 0 ? RN_CONFIG_CORES_AUTO : RN_CONFIG_AUTO_NS) && k->dflt == n;
+}
+
+static inline bool rn_config_cores_are_auto(const struct rn_config_lcores *l) {
+  return l->cores_count == 1 && l->cores[0] == RN_CONFIG_CORES_AUTO;
+}
+
+/* The part of the packet memory that lcore idx of count gets, in whole pages of 2 MiB. */
+static inline uint32_t rn_config_memory_part_mb(uint32_t memory_mb, uint32_t idx, uint32_t count) {
+  const uint32_t pages = (memory_mb + 1) / 2;
+  return 2 * (pages / count + (idx < pages % count));
 }
 
 struct rn_config_section {
