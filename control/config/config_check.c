@@ -266,7 +266,12 @@ static void check_port(struct rn_config_load *l) {
 
 static void check_lcores(struct rn_config_load *l) {
   struct rn_config_lcores *c = &l->cfg.lcores;
-  clash(l, c->count != 0 && c->cores_count != 0 && c->count != c->cores_count,
+  bool has_auto = false;
+  for (uint32_t i = 0; i < c->cores_count; i++)
+    has_auto |= c->cores[i] == RN_CONFIG_CORES_AUTO;
+  clash(l, has_auto && c->cores_count > 1, RN_CONFIG_lcores_cores, RN_CONFIG_lcores_cores,
+        "auto must stand alone; lcores.count says how many cores it takes");
+  clash(l, !has_auto && c->count != 0 && c->cores_count != 0 && c->count != c->cores_count,
         RN_CONFIG_lcores_count, RN_CONFIG_lcores_cores,
         "another number than lcores.cores lists; allowed: as many, or auto");
   unique(l, RN_CONFIG_lcores_cores, sizeof(uint32_t));

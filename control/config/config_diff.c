@@ -22,11 +22,19 @@ static uint32_t count_of(const struct rn_config_key *k, const uint8_t *base) {
   return count;
 }
 
+static bool is_auto_list(const struct rn_config_key *k, const uint8_t *base) {
+  uint32_t first;
+  if (k->type != RN_CONFIG_UINT || count_of(k, base) != 1)
+    return false;
+  memcpy(&first, base + k->offset, sizeof(first));
+  return rn_config_is_auto(k, first);
+}
+
 /* A value, or "[a, b]" for a list. */
 static void value_of(const struct rn_config_key *k, const uint8_t *base, char *out) {
   char one[RN_CONFIG_VALUE_BYTES];
   size_t used = 1;
-  if (k->count_max == 0) {
+  if (k->count_max == 0 || is_auto_list(k, base)) {
     rn_config_value_text(k, base + k->offset, out);
     return;
   }

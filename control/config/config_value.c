@@ -193,7 +193,7 @@ static const char *parse_number_key(const struct rn_config_key *k, const char *t
   uint64_t n = 0;
   const char *wrong = NULL;
   if (rn_config_is_auto(k, k->dflt) && is(text, len, "auto"))
-    n = RN_CONFIG_AUTO_NS;
+    n = k->dflt;
   else if (k->word[0] == 0 || !is(text, len, k->word))
     wrong = parse_number(k, text, len, &n);
   if (wrong != NULL)
@@ -382,7 +382,7 @@ static void put_range(struct writer *w, const struct rn_config_key *k) {
   if (k->type == RN_CONFIG_DELAY)
     put(w, ", p50 to p99");
   if (rn_config_is_auto(k, k->dflt))
-    put(w, ", auto");
+    put(w, "%s", k->count_max > 0 ? "; or auto in place of the list" : ", auto");
   if (k->word[0] != 0)
     put(w, ", or %s", k->word);
 }

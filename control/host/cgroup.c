@@ -5,7 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NO_LIMIT (INT64_C(1) << 60) /* version 1 writes a number near 2^63 */
+#define NO_LIMIT (INT64_C(1) << 60)     /* version 1 writes a number near 2^63 */
+#define GROUP    "/sys/fs/cgroup/%s%s/" /* of a controller and a group */
 
 /* The path from the process's group up to the top of one hierarchy. */
 struct walk {
@@ -15,10 +16,10 @@ struct walk {
 };
 
 /* /proc/self/cgroup has a line NUMBER:CONTROLLER:GROUP for each hierarchy. */
-static struct walk begin(const struct rn_host *h, const char *controller) {
+static struct walk own_group(const struct rn_host *h, const char *controller) {
   struct walk w = { .controller = controller };
   char line[RN_HOST_PATH_BYTES], name[32];
-  FILE *f = h->is_node ? fopen(rn_host_path(h, line, "/proc/self/cgroup"), "re") : NULL;
+  FILE *f = fopen(rn_host_path(h, line, "/proc/self/cgroup"), "re");
   const size_t len = (size_t)snprintf(name, sizeof(name), ":%s:", controller);
   while (f != NULL && fgets(line, sizeof(line), f) != NULL) {
     const char *rest = line + strspn(line, "0123456789");
@@ -30,26 +31,71 @@ static struct walk begin(const struct rn_host *h, const char *controller) {
   return w;
 }
 
-/* Reads a file of the present group, and goes on to its parent. A container may not see the groups
- * between its own and the top. */
-static struct rn_word step(const struct rn_host *h, struct walk *w, const char *file) {
-  const struct rn_word text =
-      rn_host_read(h, "/sys/fs/cgroup/%s%s/%s", w->controller, w->group, file);
+static bool is_login_session(const struct rn_host *h) {
+  static const char slice[] = "/user.slice/";
+  return !h->is_node && (strncmp(own_group(h, "").group, slice, strlen(slice)) == 0 ||
+                         strncmp(own_group(h, "name=systemd").group, slice, strlen(slice)) == 0);
+}
+
+static struct walk begin(const struct rn_host *h, const char *controller) {
+  return is_login_session(h) ? (struct walk){ .controller = controller } : own_group(h, controller);
+}
+
+/* Goes on to the parent group. A container may not see the groups between its own and the top. */
+static void go_up(struct walk *w) {
   char *slash = strrchr(w->group, '/');
   w->ended = slash == NULL;
   if (slash != NULL)
     *slash = '\0';
-  return text;
 }
 
-struct rn_word rn_cgroup_cores(const struct rn_host *h) {
-  struct rn_word cores = { "" };
-  for (struct walk w = begin(h, "cpuset"); !w.ended && cores.text[0] == '\0';)
-    cores = step(h, &w, "cpuset.effective_cpus");
-  for (struct walk w = begin(h, ""); !w.ended && cores.text[0] == '\0';)
-    cores = step(h, &w, "cpuset.cpus.effective");
-  const bool cut = strlen(cores.text) + 1 == sizeof(cores.text);
-  return cut ? (struct rn_word){ "" } : cores;
+bool rn_cgroup_cores(const struct rn_host *h, cpu_set_t *out) {
+  static const char *const files[][2] = { { "cpuset", "cpuset.effective_cpus" },
+                                          { "", "cpuset.cpus.effective" } };
+  char path[RN_HOST_PATH_BYTES];
+  if (h->is_node && h->ops->cpuset(out) == 0)
+    return true;
+  for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+    for (struct walk w = begin(h, files[i][0]); !w.ended; go_up(&w)) {
+      *out =
+          rn_host_list("", rn_host_path(h, path, GROUP "%s", w.controller, w.group, files[i][1]));
+      if (CPU_COUNT(out) > 0)
+        return true;
+    }
+  }
+  return false;
+}
+
+cpu_set_t rn_cgroup_allowed(const struct rn_host *h, const char *key) {
+  char path[RN_HOST_PATH_BYTES];
+  return is_login_session(h) ? (cpu_set_t){ 0 }
+                             : rn_host_list(key, rn_host_path(h, path, "/proc/self/status"));
+}
+
+/* Pages count against two limits: when they are reserved (rsvd), and when they are touched. */
+struct rn_cgroup_room rn_cgroup_huge_pages(const struct rn_host *h, const char *size) {
+  static const struct {
+    const char *controller, *limit, *used;
+  } files[] = { { "hugetlb", "limit_in_bytes", "usage_in_bytes" },
+                { "hugetlb", "rsvd.limit_in_bytes", "rsvd.usage_in_bytes" },
+                { "", "max", "current" },
+                { "", "rsvd.max", "rsvd.current" } };
+  struct rn_cgroup_room room = { .left_mb = NO_LIMIT >> 20 };
+  for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+    for (struct walk w = begin(h, files[i].controller); !w.ended; go_up(&w)) {
+      const int64_t limit =
+          rn_host_number(h, GROUP "hugetlb.%s.%s", w.controller, w.group, size, files[i].limit);
+      if (limit < 0)
+        continue;
+      const int64_t used =
+          rn_host_number(h, GROUP "hugetlb.%s.%s", w.controller, w.group, size, files[i].used);
+      const int64_t used_mb = used > 0 ? used >> 20 : 0;
+      const int64_t left_mb = limit > used ? (limit >> 20) - used_mb : 0;
+      if (left_mb < room.left_mb)
+        room = (struct rn_cgroup_room){ left_mb, used_mb };
+    }
+  }
+  return room;
 }
 
 int64_t rn_cgroup_memory_mb(const struct rn_host *h) {
@@ -57,8 +103,8 @@ int64_t rn_cgroup_memory_mb(const struct rn_host *h) {
                                           { "", "memory.max" } };
   int64_t least = NO_LIMIT;
   for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
-    for (struct walk w = begin(h, files[i][0]); !w.ended;) {
-      const int64_t bytes = strtoll(step(h, &w, files[i][1]).text, NULL, 10); /* "max" gives 0 */
+    for (struct walk w = begin(h, files[i][0]); !w.ended; go_up(&w)) {
+      const int64_t bytes = rn_host_number(h, GROUP "%s", w.controller, w.group, files[i][1]);
       if (bytes > 0 && bytes < least)
         least = bytes;
     }
@@ -74,4 +120,25 @@ bool rn_host_list_has(const char *list, uint32_t core) {
       return true;
   }
   return false;
+}
+
+cpu_set_t rn_host_list(const char *key, const char *path) {
+  cpu_set_t set = { 0 };
+  FILE *f = fopen(path, "re");
+  char *line = NULL;
+  size_t cap = 0;
+  while (f != NULL && getline(&line, &cap, f) >= 0) {
+    if (strncmp(line, key, strlen(key)) != 0)
+      continue;
+    const char *list = line + strlen(key) + strspn(line + strlen(key), " \t");
+    for (uint32_t i = 0; i < CPU_SETSIZE; i++) {
+      if (rn_host_list_has(list, i))
+        CPU_SET(i, &set);
+    }
+    break;
+  }
+  free(line);
+  if (f != NULL)
+    fclose(f);
+  return set;
 }

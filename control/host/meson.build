@@ -6,6 +6,6 @@ foreach line : import('fs').read('../../lib/schema/checks.def').split('\n')
   endif
 endforeach
 host_deps = [config_values_dep, secret_file_dep, sys_dep, util_dep, dep_yyjson]
-host_lib = static_library('rn_host', checks, 'addresses.c', 'card.c', 'cgroup.c', 'check.c', 'host.c', 'linux.c', 'setup.c', 'udp_sockets.c',
+host_lib = static_library('rn_host', checks, 'addresses.c', 'card.c', 'cgroup.c', 'check.c', 'cores.c', 'host.c', 'linux.c', 'pages.c', 'setup.c', 'udp_sockets.c',
   include_directories: inc, dependencies: host_deps)
 host_dep = declare_dependency(link_with: host_lib, include_directories: inc, dependencies: host_deps)

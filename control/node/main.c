@@ -265,6 +265,7 @@ static int run(const char *config, bool only_try) {
   node.bpf_attached = startup.bpf_attached;
   node.channel = RN_PARENT_FD_CHANNEL;
   node.dataplane_user = hello.dataplane_user;
+  memcpy(node.cores, hello.cores, sizeof(node.cores));
   /* Derived from the seed, not a part of it, because the data plane gets to know epoch_base. */
   (void)rn_secret_key(hello.seed, sizeof(hello.seed), RN_SECRET_RESET, UINT32_MAX, &node.epoch_base,
                       1);

@@ -66,7 +66,8 @@ static int node_describe(struct rn_node *n, const struct rn_secret_epoch *e, str
                                      .key_epoch = e->epoch,
                                      .epoch = (uint8_t)(n->epoch_base + n->starts),
                                      .start_unix_ns = rn_sys_wall_ns(),
-                                     .user = n->dataplane_user };
+                                     .user = n->dataplane_user,
+                                     .cores = n->cores };
   return rn_topo_of_config(n->cfg, &in, t);
 }
 
@@ -438,6 +439,7 @@ static int on_ended(struct rn_node *n, const struct rn_parent_msg *m) {
   release_region(n);
   n->pid = 0;
   n->starts = m->starts;
+  memcpy(n->cores, m->cores, sizeof(n->cores));
   return n->stopping ? RN_OK : rn_node_start(n);
 }
 

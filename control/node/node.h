@@ -84,6 +84,7 @@ struct rn_node {
   struct rn_secrets secrets; /* wiped by fini */
   uint8_t epoch_base;
   struct rn_user dataplane_user;
+  int32_t cores[RN_TOPO_LCORES_MAX]; /* rpcnetd's choice for lcores.cores: auto */
   bool bpf_attached;
   int channel;
 

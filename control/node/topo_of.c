@@ -42,6 +42,8 @@ int rn_topo_of_config(const struct rn_config *cfg, const struct rn_topo_inputs *
   out->cluster_family = family_of_seeds(&cfg->cluster);
   out->uid = in->user.uid;
   out->gid = in->user.gid;
+  for (uint32_t i = 0; rn_config_cores_are_auto(&cfg->lcores) && i < cfg->lcores.count; i++)
+    out->lcores[i].cpu = in->cores != NULL ? in->cores[i] : -1;
   return fill_keys(cfg, in, out);
 }
 

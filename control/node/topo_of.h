@@ -17,6 +17,7 @@ struct rn_topo_inputs {
   uint8_t epoch;          /* of the data plane to be started; changes with each start */
   uint64_t start_unix_ns; /* wall clock */
   struct rn_user user;    /* that the data plane changes to */
+  const int32_t *cores;   /* one for each lcore, for lcores.cores: auto; NULL: not chosen */
 };
 
 /* Writes all bytes of *out. RN_OK, or RN_ERR_CONFIG when the secret is too short. rn_topo_place

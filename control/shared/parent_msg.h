@@ -180,8 +180,11 @@ struct rn_parent_msg {
    * configured. */
   uint8_t seed[32];
   union {
-    char text[448];                /* NUL-terminated */
-    struct rn_user dataplane_user; /* HELLO: the user that the data plane changes to */
+    char text[448]; /* NUL-terminated */
+    struct {
+      struct rn_user dataplane_user;       /* HELLO: the user that the data plane changes to */
+      int32_t cores[RN_CONFIG_LCORES_MAX]; /* HELLO, ENDED: of the running or the next lcores */
+    };
     struct rn_upgrade_news news;
     /* OFFER with a configuration: the user of each rule in its apps.allow */
     uint32_t app_users[RN_CONFIG_APP_RULES_MAX];

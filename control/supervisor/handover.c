@@ -207,6 +207,7 @@ static void walk_port(struct walk *w, struct rn_port_attach *a) {
   walk_bool(at(w, "port.has_xdp"), &g->has_xdp);
   walk_u32(at(w, "port.ifindex"), &a->ifindex);
   walk_u64(at(w, "port.udp_ports"), &a->udp_ports);
+  (void)walk_bytes(at(w, "port.cores"), a->cores, sizeof(a->cores), sizeof(a->cores));
   for (uint32_t i = 0; i < 2 * RN_PORT_GUARDS_MAX; i++)
     walk_fd(at(w, "fd.guard.%u.%u", i / 2, i % 2), &a->guard_fds[i / 2][i % 2]);
   a->sockets.count =

@@ -69,6 +69,7 @@ static void say_hello(struct rn_parent *p) {
   int fds[3 + RN_TOPO_LCORES_MAX + RN_PARENT_PARCEL_FDS];
   const bool running = rn_child_running(&p->dataplane);
   memcpy(hello.seed, p->seed, sizeof(hello.seed));
+  memcpy(hello.cores, p->port.cores, sizeof(hello.cores));
   if (running) {
     hello.arg = p->dp_fd_count - 2;
     hello.pid = (uint32_t)p->dataplane.pid;
@@ -437,10 +438,10 @@ static void control_ended(struct rn_parent *p, int status, uint64_t now_ns) {
 }
 
 static void dataplane_ended(struct rn_parent *p, int status, uint64_t now_ns) {
-  const struct rn_parent_msg m = { .type = RN_PARENT_ENDED,
-                                   .status = status,
-                                   .pid = (uint32_t)p->dataplane.pid,
-                                   .starts = p->dataplane.starts };
+  struct rn_parent_msg m = { .type = RN_PARENT_ENDED,
+                             .status = status,
+                             .pid = (uint32_t)p->dataplane.pid,
+                             .starts = p->dataplane.starts };
   pid_t pid = p->dataplane.pid;
   rn_child_ended(&p->dataplane, now_ns);
   rn_parent_drop_fds(p);
@@ -448,6 +449,8 @@ static void dataplane_ended(struct rn_parent *p, int status, uint64_t now_ns) {
   if (final_failure(p, &p->dataplane, status))
     return;
   log_end(p, &p->dataplane, pid, status);
+  rn_parent_follow_cpuset(p);
+  memcpy(m.cores, p->port.cores, sizeof(m.cores));
   if (p->upgrade.step == RN_UPGRADE_TRYING)
     rn_upgrade_fail(p, "the data plane ended meanwhile");
   if (p->stopping)

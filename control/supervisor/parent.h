@@ -114,6 +114,15 @@ void rn_parent_cert_paths(const struct rn_config *cfg, const char *out[RN_PARENT
  * cannot take them now, and they are dropped. */
 bool rn_parent_offer(struct rn_parent *p, uint64_t now_ns);
 
+/* ---- parent_cores.c ---- */
+
+/* Takes the lcores' cores out of this process's affinity, unless none would be left. Children
+ * inherit it. */
+void rn_parent_leave_cores(const struct rn_parent *p);
+/* With lcores.cores: auto, chooses again if the cpuset has lost a chosen core. Call it only while
+ * no data plane runs. */
+void rn_parent_follow_cpuset(struct rn_parent *p);
+
 /* ---- parent_config.c ---- */
 
 /* Reads the configuration when the node starts. RN_OK; RN_ERR_CONFIG or RN_ERR_SYS, reported. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "control/host/check.h"
+#include "control/host/cores.h"
 #include "control/supervisor/udp_guard.h"
 #include "sys/linux.h"
 #include "sys/log.h"
@@ -14,6 +15,7 @@
 void rn_port_attach_init(struct rn_port_attach *a) {
   *a = (struct rn_port_attach){ .udp_ports = 1 };
   memset(a->guard_fds, -1, sizeof(a->guard_fds));
+  memset(a->cores, -1, sizeof(a->cores));
 }
 
 /* Takes port.listen_port + i. All lcores share the first port; a further one belongs to one
@@ -133,7 +135,12 @@ static bool grant_members(struct rn_port_grant *g, const struct rn_config *cfg) 
 int rn_port_attach(struct rn_port_attach *a, const struct rn_config *cfg) {
   const struct rn_config_port *port = &cfg->port;
   struct rn_card card;
+  const struct rn_host host = { .root = "", .ops = &rn_host_linux, .cfg = cfg, .is_node = true };
   int err = rn_host_allows(cfg, &card);
+  if (err == RN_OK && !rn_cores_choose(&host, a->cores)) {
+    rn_error("lcores.cores is auto, but the cpuset has shrunk since the checks");
+    err = RN_ERR_SYS;
+  }
   if (port->members_count == 0) {
     memcpy(a->grant.pci, card.pci, sizeof(card.pci));
     memcpy(a->grant.interface, card.interface, sizeof(card.interface));

@@ -19,6 +19,7 @@ struct rn_port_attach {
   int guard_fds[RN_PORT_GUARDS_MAX][2]; /* of each port from port.listen_port on; -1: none */
   uint64_t udp_ports;                   /* bit i: port.listen_port + i is ours */
   struct rn_udp_sockets sockets;        /* of driver udp */
+  int32_t cores[RN_CONFIG_LCORES_MAX];  /* of each lcore, listed or chosen; -1: not pinned */
 };
 
 void rn_port_attach_init(struct rn_port_attach *a);

@@ -335,5 +335,6 @@ int main(int argc, char **argv) {
     return err == RN_ERR_CONFIG ? EXIT_CONFIG : EXIT_FAILURE;
   }
   rn_info("node %s: starting", p.cfg.node.name);
+  rn_parent_leave_cores(&p);
   return serve(&p);
 }

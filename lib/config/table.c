@@ -62,7 +62,7 @@ const struct rn_config_key rn_config_keys[RN_CONFIG_KEY_COUNT] = {
 #define RN_TAGS(s, key, at, n, tag, value, help)                                                   \
   { KEY(key, TAGS, at, help), FIELD(s, key), .of = (n), .word = tag, .text = value },
 #define RN_UINT_LIST(s, key, at, n, lo, hi, help)                                                  \
-  { KEY(key, UINT, at, help), LIST(s, key, n), NUMBER("", 0, lo, hi) },
+  { KEY(key, UINT, at, help), LIST(s, key, n), NUMBER("", RN_CONFIG_CORES_AUTO, lo, hi) },
 #define RN_ENUM_LIST(s, key, at, n, set, ctype, help)                                              \
   { KEY(key, ENUM, at, help), LIST(s, key, n), .of = RN_CONFIG_SET_##set, .word = "" },
 #define RN_PREFIX_LIST(s, key, at, n, help)                                                        \

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "config/table.h"
 #include "ring/msg.h"
 #include "topo/calls.h"
 #include "topo/capture.h"
@@ -58,6 +59,15 @@ static uint64_t xstats_bytes(const struct rn_config *c) {
   return round_up(cards_of(c) * sizeof(struct rn_xstats_page), PAGE);
 }
 
+/* With lcores.cores: auto, the description has rpcnetd's choice already. */
+static int32_t core_of(const struct rn_topo *t, uint32_t idx) {
+  const struct rn_config_lcores *l = &t->config.lcores;
+  const uint32_t core = rn_config_cores_are_auto(l) ? (uint32_t)t->lcores[idx].cpu
+                        : idx < l->cores_count      ? l->cores[idx]
+                                                    : UINT32_MAX;
+  return core <= rn_config_keys[RN_CONFIG_lcores_cores].max ? (int32_t)core : -1;
+}
+
 /* Fills in all that is computed from the configuration and the sizes of the PEM texts. Each lcore's
  * memory starts on a page of its own. Returns the region's size. */
 static uint64_t lay_out(struct rn_topo *t, struct rn_region_hdr *hdr, uint64_t cert_bytes,
@@ -75,10 +85,10 @@ static uint64_t lay_out(struct rn_topo *t, struct rn_region_hdr *hdr, uint64_t c
   t->peer_ca = topo_place(&at, peer_ca_bytes, LINE);
   hdr->blob_off = t->cert.off;
   hdr->blob_bytes = at - t->cert.off;
-  memset(t->lcores, 0, sizeof(t->lcores));
+  for (uint32_t i = 0; i < RN_TOPO_LCORES_MAX; i++)
+    t->lcores[i] = (struct rn_topo_lcore){ .cpu = i < t->lcore_count ? core_of(t, i) : 0 };
   for (uint32_t i = 0; i < t->lcore_count; i++) {
     struct rn_topo_lcore *l = &t->lcores[i];
-    l->cpu = i < c->lcores.cores_count ? (int32_t)c->lcores.cores[i] : -1;
     l->to_control = topo_place(&at, ring_bytes, PAGE);
     l->from_control = topo_place(&at, ring_bytes, LINE);
     l->stats = topo_place(&at, sizeof(struct rn_stats_page), LINE);

@@ -53,7 +53,8 @@ static int open_as_node(struct rn_trial *t, const struct rn_port_attach *attache
                                .memory_mb = rn_config_packet_memory_mb(c),
                                .hugepages = c->memory.hugepages,
                                .nic = rn_config_port_is_card(&c->port),
-                               .no_iommu = attached->grant.no_iommu };
+                               .no_iommu = attached->grant.no_iommu,
+                               .grant = &attached->grant };
   const struct rn_port_config port = { .profile = &c->port,
                                        .grant = attached->grant,
                                        .udp_ports = attached->udp_ports,
@@ -66,7 +67,7 @@ static int open_as_node(struct rn_trial *t, const struct rn_port_attach *attache
                                        .go_on = is_before,
                                        .go_on_ctx = &until_ns };
   for (uint32_t i = 0; i < c->lcores.count; i++)
-    eal.cpus[i] = i < c->lcores.cores_count ? (int32_t)c->lcores.cores[i] : -1;
+    eal.cpus[i] = attached->cores[i];
   int err = rn_eal_init(&eal, why, why_bytes);
   until_ns = rn_sys_now_ns() + t->wait_s * RN_NS_PER_S;
   if (err == RN_OK)

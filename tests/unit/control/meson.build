@@ -13,7 +13,7 @@ foreach row : [
   {'names': ['apps', 'director_list', 'directory', 'http', 'inspect', 'membership', 'metrics', 'pcapng', 'topo_of', 'worker_list'],
    'deps': [control_dep, parent_dep], 'c_args': version_arg},
   {'names': ['admin'], 'deps': [control_dep, ctl_commands_dep]},
-  {'names': ['host_check', 'host_setup'], 'deps': host_dep, 'sources': 'machine.c'},
+  {'names': ['host_check', 'host_placement', 'host_setup'], 'deps': host_dep, 'sources': 'machine.c'},
 ]
   foreach name : row['names']
     program = executable('test_control_' + name, 'test_@0@.c'.format(name), row.get('sources', []), dependencies: [row['deps'], unit_dep],

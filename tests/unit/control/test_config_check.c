@@ -46,6 +46,7 @@ static void contradictions_are_found(void **state) {
     { "http: {listen: '::1'}", 16, "http.listen", "an address and a port" },
     { "lcores: {count: 2, cores: [1]}", 17, "lcores.count", "another number" },
     { "lcores: {cores: [1, 2, 1]}", 17, "lcores.cores", "[0] and [2] are the same" },
+    { "lcores: {cores: [1, auto]}", 17, "lcores.cores", "auto must stand alone" },
     { "memory: {packet_buffers: 1024}", 26, "memory.packet_buffers",
       "fewer than port.rx_descriptors" },
     { "memory: {packet_memory: 16MiB, packet_buffers: 8192}", 25, "memory.packet_memory",

@@ -28,6 +28,7 @@ static void fill_port(struct rn_port_attach *a) {
   a->guard_fds[63][1] = any_fd();
   a->udp_ports = UINT64_MAX;
   a->ifindex = 2;
+  a->cores[0] = 130;
 }
 
 /* A node in the middle of an upgrade. text gets its state. */
