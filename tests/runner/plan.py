@@ -165,6 +165,7 @@ SYSTEM = [
     system("upgrade.sh", 25),
     system("vhost.sh", 50, pace=Pace.QUIET),
     system("watching.py", 15),
+    system("pinning.py", 4),
     system("worker_lcores.py", 12),
     system("xdp.sh", 15, pace=Pace.QUIET),
 ]
@@ -189,7 +190,7 @@ INTEROP = [
 
 # These run one at a time, in this order.
 LONG_PROGRAMS = [
-    *(f"tests/guest/{name}.sh" for name in ("nic", "xstats", "bond", "no_iommu", "shared", "interfaces", "container", "line_rate")),
+    *(f"tests/guest/{name}.sh" for name in ("nic", "xstats", "bond", "no_iommu", "numa", "shared", "interfaces", "container", "line_rate")),
     *(f"tests/arm64/{name}.sh" for name in ("units", "client", "node")),
     "tests/package/dev.sh",
     "tests/package/install.sh",
