@@ -13,6 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from rpcnet import _native, errors, values
+from rpcnet.compat import Unpack as Unpack
 
 if TYPE_CHECKING:
     from rpcnet._native import Answer

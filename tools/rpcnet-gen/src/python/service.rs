@@ -50,7 +50,7 @@ pub fn client(t: &mut String, n: &Names, is_async: bool) {
             false => (response, if m.takes_stream { "_upload" } else { "_call" }),
         };
         let (declare, wait) = if is_async && !m.gives_stream { ("async ", "await ") } else { ("", "") };
-        let options = format!("{}[{}]", spell("typing.Unpack"), spell("rpcnet.CallOptions"));
+        let options = format!("_table.Unpack[{}]", spell("rpcnet.CallOptions")); // Python 3.10 has none in typing
         line!(t, "\n    {declare}def {}(self, {parameter}, **options: {options}) -> {returned}:", names[i]);
         docstring(t, 8, &m.docs);
         let argument = if m.takes_stream { "requests" } else { "request" };
