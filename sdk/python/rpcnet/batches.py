@@ -14,7 +14,7 @@ import itertools
 import math
 from collections.abc import Iterator, Mapping, Set
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from rpcnet import errors
 from rpcnet.call import Call, log
@@ -34,7 +34,7 @@ class Batching:
     max_size: int = 32
     """The most calls in a batch."""
     max_wait: float = 0.005
-    """Seconds that a call waits for others to join it. It never waits for more than half of its time."""
+    """Seconds that a batch which could begin waits for more calls. It never waits beyond half of a call's time."""
     concurrent_batches: int = 1
     """The most batches that one process runs at once."""
 
@@ -167,6 +167,12 @@ class _Batch:
                 self._handler.fail(call, error)
 
 
+class _Waiting(NamedTuple):
+    data: bytes
+    came_s: float
+    latest_s: float  # half of its time has passed then
+
+
 class Gatherer:
     """The calls of one method that wait for a batch, and its running batches. It belongs to the event loop."""
 
@@ -174,16 +180,17 @@ class Gatherer:
         self._host, self._loop, self._handler, self._batching = host, host.loop, handler, batching
         self._pool = host.pool_of(Places(batching.concurrent_batches))
         self._context = contextvars.copy_context()  # or a batch would inherit the ContextVars of the one before
-        self._waiting: dict[Call, tuple[bytes, float]] = {}  # oldest first, each with the time at which its wait ends
+        self._waiting: dict[Call, _Waiting] = {}  # oldest first
+        self._free_s = 0.0  # since when another batch may begin
         self._running: set[_Batch] = set()
         self._timer: asyncio.Handle | None = None
         self._timer_s = math.inf
 
     def add(self, call: Call, data: bytes) -> None:
-        left_s = call.time_left
-        due_s = self._loop.time() + min(self._batching.max_wait, math.inf if left_s is None else left_s / 2)
-        self._waiting[call] = data, due_s
-        self.look_at(0 if self._cannot_grow() else due_s)
+        now_s, left_s = self._loop.time(), call.time_left
+        waiting = self._waiting[call] = _Waiting(data, now_s, math.inf if left_s is None else now_s + left_s / 2)
+        if self._has_room():
+            self.look_at(0 if self._cannot_grow() else self._due_s(waiting))
 
     def withdraw(self, call: Call) -> asyncio.Task[None] | None:
         """For a cancelled call of any method. Returns the task of its batch, once, if no caller waits for that any more."""
@@ -197,10 +204,14 @@ class Gatherer:
 
     def look_at(self, when_s: float) -> None:
         """Even a batch that is due begins only in the loop's next turn, so that calls which came together stay together."""
-        if when_s < self._timer_s and self._has_room():
+        if when_s < self._timer_s:
             if self._timer is not None:
                 self._timer.cancel()
             self._timer, self._timer_s = self._loop.call_at(when_s, self._on_timer, context=self._context), when_s
+
+    def _due_s(self, waiting: _Waiting) -> float:
+        """Time behind a running batch does not count. Or callers that call again at once would stay divided between two small batches."""
+        return min(max(waiting.came_s, self._free_s) + self._batching.max_wait, waiting.latest_s)
 
     def _has_room(self) -> bool:
         return len(self._running) < self._batching.concurrent_batches
@@ -215,11 +226,11 @@ class Gatherer:
 
     def _begin_due(self, now_s: float) -> None:
         while self._waiting and self._has_room():
-            if not self._cannot_grow() and (first_s := min(due_s for _, due_s in self._waiting.values())) > now_s:
+            if not self._cannot_grow() and (first_s := min(map(self._due_s, self._waiting.values()))) > now_s:
                 self.look_at(first_s)
                 return
             calls = list(itertools.islice(self._waiting, self._batching.max_size))
-            self._begin(_Batch(self._handler, {call: self._waiting.pop(call)[0] for call in calls}))
+            self._begin(_Batch(self._handler, {call: self._waiting.pop(call).data for call in calls}))
 
     def _begin(self, batch: _Batch) -> None:
         self._running.add(batch)
@@ -238,5 +249,7 @@ class Gatherer:
 
     def _end(self, batch: _Batch) -> None:
         batch.drop_pending()
+        if not self._has_room():
+            self._free_s = self._loop.time()
         self._running.remove(batch)
         self._begin_due(self._loop.time())

@@ -302,7 +302,7 @@ class Service:
               concurrent_batches: int = Batching.concurrent_batches, idempotent: bool = False, takes: Takes = None, returns: Returns = None) -> Any:
         """Decorates a handler that takes the requests of several calls as a list, and returns a result or an exception for each.
 
-        A batch begins when it has max_size calls, or one has waited for max_wait seconds. A process runs concurrent_batches at once.
+        A batch that could begin waits up to max_wait seconds for max_size calls. A process runs concurrent_batches at once.
         If the handler raises, the whole batch fails. If it is idempotent, the batch runs again in halves instead, until the cause is alone.
         A second parameter gets the list of the calls. takes and returns are as for `method`, and apply to each request and result.
         """

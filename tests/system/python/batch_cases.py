@@ -4,6 +4,7 @@ import contextlib
 import contextvars
 import functools
 import threading
+import time
 
 import rpcnet
 from helpers import logged, raises, same
@@ -87,10 +88,17 @@ async def batch_slots(rig):
 
 @_in_threads_and_tasks
 async def batch_wait(rig):
-    """a batch that is not full begins after max_wait"""
-    async with rig.serving(max_wait=0.01):
-        for request in "ab":
-            same(await _outcomes(rig.start(request)), [request])
+    """a batch that is not full begins after max_wait, which counts from the end of the batch before"""
+    async with rig.serving(gated=True, max_wait=0.1):
+        tasks = rig.start("a")
+        await _until(lambda: rig.batches, "the first batch runs")
+        tasks += rig.start("b")
+        await _until(rig.gathered, "the second call is gathered")
+        await asyncio.sleep(0.1)
+        freed_s = time.monotonic()
+        rig.gate.set()
+        same(await _outcomes(tasks), ["a", "b"])
+        check(time.monotonic() - freed_s > 0.09, "the second batch has not waited")  # a busy machine only adds to this
 
 
 @_in_threads_and_tasks
