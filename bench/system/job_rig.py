@@ -77,6 +77,11 @@ class Caller:
         return [Call(due_s, *rest) for due_s, rest in zip(due, json.loads(self.line()), strict=True)]
 
 
+def family(pid: int) -> list[int]:
+    children = subprocess.run(["pgrep", "-P", str(pid)], stdout=subprocess.PIPE, check=False).stdout.split()
+    return [pid, *(member for child in children for member in family(int(child)))]
+
+
 def conditions_of(**fields: float) -> dict[str, Any]:
     return dict(head(**fields, peer=GRPCIO, haproxy=run("haproxy", "-v").split()[2], node=BUILD))
 

@@ -1,0 +1,118 @@
+#!/usr/bin/env python3
+"""usage: tests/system/embeddings.py
+
+examples/embeddings/embed.py serves Xenova/all-MiniLM-L6-v2 in batches on two workers, behind a director
+and a gateway. Each node has two lcores. Every result must equal that of a local model which gets one text
+at a time, also while services are redeployed and killed. The first run downloads the model and its packages.
+
+example: tests/system/embeddings.py
+"""
+import asyncio
+import contextlib
+import importlib
+import json
+import os
+import random
+import signal
+import sys
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "jobs")]
+from cases import report  # noqa: E402
+from embedding_model import EXAMPLE, sentences, use_model  # noqa: E402
+from entry import enter  # noqa: E402
+from gateway import Gateway  # noqa: E402
+from nodes import PATIENCE_S, World, check, run, until  # noqa: E402
+from python_site import Program  # noqa: E402
+
+TEXTS = [*sentences(40, 1), "", "Ünïcödé 猫 🐈"]
+LONG_TEXT = "longer than the model takes " * 200
+ROUNDING = 1e-5
+CLIENTS, CALLS_EACH = 8, 40  # at once: more than the slots of all processes
+# The example in two processes, which print their id and the size of each batch.
+WATCHED = """import embed, os
+run = embed.model.run
+embed.model.run = lambda names, feed: os.write(1, b"batch %d %d\\n" % (os.getpid(), len(feed["input_ids"]))) and run(names, feed)
+embed.service.run(processes=2)"""
+
+
+def local_embeddings():
+    import numpy
+    import onnxruntime
+    from huggingface_hub import hf_hub_download
+    from tokenizers import Tokenizer
+
+    words, weights = (hf_hub_download("Xenova/all-MiniLM-L6-v2", name) for name in ("tokenizer.json", "onnx/model.onnx"))
+    tokenizer, model = Tokenizer.from_file(words), onnxruntime.InferenceSession(weights)
+    tokenizer.no_padding()
+    for text in *TEXTS, LONG_TEXT:
+        one = tokenizer.encode(text)
+        mean = model.run(None, {"input_ids": [one.ids], "attention_mask": [one.attention_mask], "token_type_ids": [one.type_ids]})[0][0].mean(axis=0)
+        yield text, (mean / numpy.linalg.norm(mean)).tolist()
+
+
+def difference(got, wanted):
+    most = max(abs(a - b) for a, b in zip(got, wanted, strict=True))
+    check(most < ROUNDING, f"a result differs by {most}")
+    return most
+
+
+def with_curl(gateway, wanted):
+    def post(value):
+        return json.loads(run("curl", "-sS", "--noproxy", "*", "--json", json.dumps(value), f"{gateway.addr}/embed"))
+
+    check(post(["no", "text"])["code"] == "invalid_argument", "an array was taken for a text")
+    return f": they differ by at most {max(difference(post(text), wanted[text]) for text in (*TEXTS[-3:], LONG_TEXT)):.1e}"
+
+
+def batches_of(service):
+    return [tuple(map(int, line.split()[1:])) for line in service.log().splitlines() if line.startswith("batch ")]
+
+
+async def under_load(cluster, services, serve, wanted):
+    import rpcnet
+
+    differences = []
+
+    async def burst(disturb):
+        texts = random.Random(len(differences)).choices(TEXTS, k=CLIENTS * CALLS_EACH)
+        calls = [asyncio.create_task(clients[at % CLIENTS].call_json("embed", text)) for at, text in enumerate(texts)]
+        poison = asyncio.create_task(clients[0].call_json("embed", "\ud800"))  # the tokenizer raises for its whole batch
+        await asyncio.wait(calls, return_when=asyncio.FIRST_COMPLETED)
+        disturb()
+        differences.extend(difference(got, wanted[text]) for text, got in zip(texts, await asyncio.gather(*calls), strict=True))
+        await asyncio.wait([poison])
+        check(isinstance(poison.exception(), rpcnet.Internal), f"the text that cannot be read: {poison}")
+
+    def redeploy():
+        services[0].process.terminate()
+        services.append(serve(cluster.workers[0], EXAMPLE))
+
+    clients = [rpcnet.AsyncClient(cluster.director.addr, ca=f"{cluster.world.certs}/node.crt", server_name="localhost", timeout=5 * PATIENCE_S) for _ in range(CLIENTS)]
+    await burst(redeploy)
+    check(services[0].wait() == 0, services[0].log())
+    pids, sizes = zip(*batches_of(services[1]), strict=True)
+    check(len(set(pids)) == 2 and 1 < max(sizes) <= 32, f"the processes and their batches: {batches_of(services[1])}")
+    await burst(lambda: os.kill(pids[0], signal.SIGKILL))
+    return f": {len(differences)} results differ by at most {max(differences):.1e}, in batches of up to {max(sizes)}"
+
+
+def main():
+    enter()
+    with World() as world, contextlib.ExitStack() as stack:
+        def serve(node, *script):
+            return stack.enter_context(Program(f"{node.directory}-embed.log", "env", f"RPCNET_APP_SOCKET={node.directory}/run/app.sock", sys.executable, "-B", *script))
+
+        use_model(world.work)
+        cluster = importlib.import_module("rig").Cluster(world)
+        services = [serve(cluster.workers[0], EXAMPLE), serve(cluster.workers[1], "-c", WATCHED)]
+        wanted = dict(local_embeddings())
+        until(lambda: all('"embed"' in node.ctl("apps", "--json") for node in cluster.workers), 3 * PATIENCE_S, lambda: [one.log() for one in services], 0.5)
+        until(lambda: len(cluster.director.ask("workers", "embed")["workers"]) == 2, PATIENCE_S, "the director knows the model")
+        gateway = Gateway(world, world.places[-1], [cluster.director]).start()
+        return not all([report("curl gets the local results", with_curl, gateway, wanted, more=str, logs=world.logs),
+                        report("a redeployment and a kill fail no call", under_load, cluster, services, serve, wanted, more=str, logs=world.logs)])
+
+
+sys.exit(main())
