@@ -179,7 +179,7 @@ class Gatherer:
     def __init__(self, host: _Attachment, handler: Handler, batching: Batching) -> None:
         self._host, self._loop, self._handler, self._batching = host, host.loop, handler, batching
         self._pool = host.pool_of(Places(batching.concurrent_batches))
-        self._context = contextvars.copy_context()  # or a batch would inherit the ContextVars of the one before
+        self._context = contextvars.copy_context()  # or a batch would inherit the ContextVars of the previous batch
         self._waiting: dict[Call, _Waiting] = {}  # oldest first
         self._free_s = 0.0  # since when another batch may begin
         self._running: set[_Batch] = set()

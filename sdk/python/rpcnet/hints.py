@@ -1,4 +1,4 @@
-"""Reads from a handler's annotation which classes its requests may have. What cannot be understood allows any class."""
+"""Reads from a handler's annotation which classes its requests may have. An unreadable annotation allows any class."""
 
 from __future__ import annotations
 
