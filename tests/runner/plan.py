@@ -203,6 +203,7 @@ LONG_PROGRAMS = [
     "tests/system/python_package.py --long",
     "tests/system/grpc_interop.py",
     "tests/system/attach_kserve.py",
+    "tests/system/embeddings.py",
     "tests/system/grpc_servicers.py --long",
     "tests/system/jobs.py --long",
     "tests/system/jobs.py --long --rust",
