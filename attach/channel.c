@@ -17,7 +17,6 @@
 #define WINDOW_BYTES (512u << 10) /* of each response */
 #define UNSENT_BYTES (128u << 10) /* of a request, beyond which its caller waits */
 #define KEPT_BYTES   (1u << 20)   /* of a stream's earlier messages, for another attempt */
-#define LIST_BYTES   (64u << 10)  /* nghttp2 ends the connection at a longer header */
 #define HEAD_BYTES   (1u << 20)   /* more than any metadata needs */
 
 static bool has_failed(const struct rn_at_channel *ch) { return ch->trouble[0] != '\0'; }
@@ -245,10 +244,6 @@ static int before_frame(nghttp2_session *session, const nghttp2_frame *frame, vo
   struct rn_at_stream *s = nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
   if (s != NULL && frame->hd.type == NGHTTP2_HEADERS)
     s->offset = ch->written_bytes + ch->out.len;
-  else if (frame->hd.type == NGHTTP2_GOAWAY &&
-           frame->goaway.error_code == NGHTTP2_COMPRESSION_ERROR)
-    fail(ch, "one of its responses had a header or an error text above 64 KiB, or invalid HPACK",
-         "");
   else if (frame->hd.type == NGHTTP2_GOAWAY) /* only nghttp2 sends one, after an error */
     fail_for_garbage(ch, nghttp2_http2_strerror(frame->goaway.error_code));
   return 0;
@@ -260,7 +255,6 @@ static void open_session(struct rn_at_channel *ch) {
   static const nghttp2_settings_entry settings[] = {
     { NGHTTP2_SETTINGS_ENABLE_PUSH, 0 },
     { NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, WINDOW_BYTES },
-    { NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, LIST_BYTES },
   };
   nghttp2_session_callbacks *calls = NULL;
   nghttp2_option *option = NULL;
@@ -273,6 +267,7 @@ static void open_session(struct rn_at_channel *ch) {
   nghttp2_session_callbacks_set_before_frame_send_callback(calls, before_frame);
   nghttp2_option_set_no_auto_window_update(rn_at_need(option), 1);
   nghttp2_option_set_max_send_header_block_length(option, HEAD_BYTES);
+  nghttp2_option_set_max_continuations(option, RN_AT_BLOCK_FRAMES);
   /* Servers do not escape a space at the end of grpc-message. */
   nghttp2_option_set_no_rfc9113_leading_and_trailing_ws_validation(option, 1);
   if (nghttp2_session_client_new2(&ch->session, calls, ch, option) != 0)
@@ -312,6 +307,7 @@ void rn_at_channel_free(struct rn_at_channel *ch) {
   if (ch->fd >= 0)
     close(ch->fd);
   rn_at_bytes_clear(&ch->out);
+  rn_at_bytes_clear(&ch->in.block);
   free(ch);
 }
 
@@ -320,9 +316,9 @@ static bool read_some(struct rn_at_channel *ch) {
   static uint8_t in[IO_BYTES];
   const ssize_t len = recv(ch->fd, in, sizeof(in), 0);
   if (len > 0) {
-    const nghttp2_ssize used = nghttp2_session_mem_recv2(ch->session, in, (size_t)len);
-    if (used < 0)
-      fail_for_garbage(ch, nghttp2_strerror((int)used));
+    const int err = rn_at_clip_receive(&ch->in, ch->session, in, (size_t)len);
+    if (err != 0)
+      fail_for_garbage(ch, nghttp2_strerror(err));
   } else if (len == 0 || errno == ECONNRESET) {
     fail(ch, "it closed the connection", ch->is_greeted ? "" : " at once: does it expect TLS?");
   } else if (errno != EAGAIN) {

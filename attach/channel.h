@@ -10,6 +10,7 @@
 #pragma once
 #include <sys/socket.h>
 
+#include "attach/clip.h"
 #include "attach/head.h"
 #include "attach/reply.h"
 #include "util/list.h"
@@ -51,6 +52,7 @@ struct rn_at_channel {
   uint32_t age_ticks, quiet_ticks, silent_ticks;
   uint64_t written_bytes;
   struct rn_at_bytes out;
+  struct rn_at_clip in;
   bool is_greeted; /* the server's first SETTINGS have come */
   bool is_retired; /* it takes no new streams, as after GOAWAY */
   bool awaits_ack, is_blocked, has_changed;

@@ -10,7 +10,7 @@ if with_attach
   # What reads the server's bytes. The fuzzer links it too.
   attach_readers_dep = declare_dependency(sources: [files('bytes.c', 'methods.c', 'reply.c'), attach_messages],
     include_directories: [inc, include_directories('.')], dependencies: [attach_needs, http_dep, sys_dep])
-  rpcnet_attach = executable('rpcnet-attach', 'channel.c', 'head.c', 'main.c', 'node.c', 'options.c', 'probe.c', 'relay.c', 'server.c',
+  rpcnet_attach = executable('rpcnet-attach', 'channel.c', 'clip.c', 'head.c', 'main.c', 'node.c', 'options.c', 'probe.c', 'relay.c', 'server.c',
     c_args: version_arg, install: true, link_with: app_lib.get_static_lib(),
     dependencies: [attach_readers_dep, config_values_dep, dependency('threads')])
 endif

@@ -97,10 +97,11 @@ static void add_binary(struct rn_at_reply *r, struct rn_at_bytes *to, const char
     const uint8_t *comma = memchr(value.data + at, ',', value.len - at);
     const size_t end = comma != NULL ? (size_t)(comma - value.data) : value.len;
     struct rn_http_text decoded = { .data = bytes, .cap = sizeof(bytes) };
-    if (!rn_http_take_base64(&decoded, (const char *)value.data + at, end - at))
-      malformed(r, "the value of a -bin header is not base64");
-    else if (decoded.full)
+    const bool is_base64 = rn_http_take_base64(&decoded, (const char *)value.data + at, end - at);
+    if (decoded.full) /* clip.c may have cut it anywhere */
       r->has_lost_metadata = true;
+    else if (!is_base64)
+      malformed(r, "the value of a -bin header is not base64");
     else
       add_entry(r, to, key, bytes, decoded.len);
     at = end + 1;

@@ -244,7 +244,8 @@ def garbage(s):
         ("RESOURCE_EXHAUSTED", "--max-message", lambda r: r.respond(envelope(bytes(2049)))),
         ("RESOURCE_EXHAUSTED", "--max-message", lambda r: r.respond(envelope(gzip.compress(bytes(10**6)), 1), zipped)),
         ("RESOURCE_EXHAUSTED", "more metadata", lambda r: r.respond(good, [*HEAD, ("x-a", "a" * 4000)], [*GOOD, ("x-b", "b" * 4000)])),
-        ("UNAVAILABLE", "above 64 KiB", lambda r: r.raw(b"\0\0\7\1\0" + r.id.to_bytes(4) + b"\0\1x\x7f\xff\xff\4")),  # how such a header begins
+        ("UNAVAILABLE", "compression", lambda r: r.end_with(b"\0\1x\x7f\xff\xff\4")),
+        ("UNAVAILABLE", "CONTINUATION", lambda r: r.raw(b"\0\0\0\1\0" + r.id.to_bytes(4) + (b"\0\0\0\x09\0" + r.id.to_bytes(4)) * 4096)),
         ("UNAVAILABLE", "invalid HTTP/2", lambda r: r.raw(b"\xff" * 100)),
     ):
         server.act = act
@@ -261,6 +262,27 @@ def garbage(s):
         s.launch(web.address).awaits("does not speak HTTP/2")
     server.act = lambda _: None
     s.launch(server.address, "--silence-timeout=1s").awaits("has not answered reflection")
+
+
+def long_headers(s):
+    """an error with a header of any length keeps its status, and the connection stays"""
+    server, _ = s.rogue(echo)
+    s.reach()
+    connections = set()
+    for huffman, text, more in (
+        (False, "x" * 1_000_000, []),
+        (False, "", [("x-bin", "A" * 70_000), ("n" * 70_000, "")]),
+        (False, "", [(f"x-{i}", "a" * 10_000) for i in range(20)]),
+        *((True, "a" * shift + "\\" * 7000, []) for shift in range(4)),  # codes of 5 and 19 bits
+    ):
+        def act(r, huffman=huffman, fields=(*HEAD, ("grpc-message", "quoted " + text), *more, ("grpc-status", "5"))):
+            connections.add(r.connection)
+            r.end_with(r.h2.encoder.encode(fields, huffman=huffman))
+
+        server.act = act
+        fails(s.call("Job"), "NOT_FOUND", f"quoted {text[:100]}".strip())
+    server.act = echo
+    same((s.call("Job", b"well").result(), len(connections)), (b"well", 1))
 
 
 def flow(s):
@@ -302,5 +324,5 @@ def cost(s):
         check(0 < ours <= gateway, "rpcnet-attach takes more")
 
 
-USUAL, SLOW = [command_line, without_reflection, context, redeployed, health, killed, hangs, aged, never_accepted, few_streams, garbage, flow], [quiet, cost]
+USUAL, SLOW = [command_line, without_reflection, context, redeployed, health, killed, hangs, aged, never_accepted, few_streams, garbage, long_headers, flow], [quiet, cost]
 sys.exit(run_cases(choose(USUAL + SLOW if LONG else USUAL, SLOW)))

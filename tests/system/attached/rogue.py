@@ -31,6 +31,12 @@ class Request(collections.namedtuple("Request", "h2 socket connection id body"))
         if trailers:
             self.h2.send_headers(self.id, trailers, end_stream=True)
 
+    def end_with(self, block):
+        """Sends bytes as the stream's last header block, in several frames."""
+        pieces = [block[at:at + 16000] for at in range(0, len(block), 16000)]
+        frames = [(1, 1, pieces[0]), *((9, 0, piece) for piece in pieces[1:]), (9, 4, b"")]
+        self.raw(b"".join(struct.pack(">BHBBI", 0, len(piece), kind, flags, self.id) + piece for kind, flags, piece in frames))
+
     def raw(self, data):
         self.socket.sendall(self.h2.data_to_send() + data)
 
