@@ -649,9 +649,9 @@ static void early_calls_go_to_a_server_or_worker_that_answers(void **state) {
       w->workers[0] = NULL;
     }
     call_twice();
+    rpcnet_client_close(w->f->cl); /* one of its sockets may have got the worker's port */
+    w->f->cl = NULL;
   }
-  rpcnet_client_close(w->f->cl);
-  w->f->cl = NULL;
   unlink(sessions);
 }
 
