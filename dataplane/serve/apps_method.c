@@ -211,6 +211,12 @@ int apps_method_expect(struct apps *a, const struct rn_msg *msg) {
   return RN_OK;
 }
 
+/* While two versions serve a method, both must mark it. The last one's mark outlasts it. */
+static void update_mark(struct app_method *m) {
+  if (m->desk.runners != 0)
+    m->handler.is_idempotent = (m->desk.runners & ~m->idempotent) == 0;
+}
+
 int apps_method_serve(struct apps *a, const struct attached *app, const struct rn_msg *msg) {
   const struct rn_msg_app_serve *s = &msg->app_serve;
   const enum rn_handler_kind kind =
@@ -238,6 +244,7 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
   rn_desk_serve(&m->desk, app->idx, s->group, s->places);
   a->apps[app->idx].has_declared |= (m->desk.declared & app_bit(app)) != 0;
   m->idempotent = s->idempotent ? m->idempotent | app_bit(app) : m->idempotent & ~app_bit(app);
+  update_mark(m);
   m->numbers[app->idx] = (uint16_t)s->number;
   m->schemas[app->idx] = 0;
   return RN_OK;
@@ -249,6 +256,7 @@ static void leave(struct app_method *m, const struct attached *app) {
   if (((m->desk.runners | m->leavers) & app_bit(app)) == 0)
     return;
   rn_desk_forget(&m->desk, app->idx);
+  update_mark(m);
   m->gone_ns = apps_now(m->apps);
   m->leavers &= ~app_bit(app);
   if (app->state == APP_OPEN && app->is_leaving && !is_health_check(m))

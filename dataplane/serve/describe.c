@@ -1,6 +1,7 @@
 /* dataplane/serve/describe.c: rpcnet.describe on a director, which asks its workers.
  *
  *   about a method   its route's workers get the same question; a description is the answer
+ *   about a mark     the route's own, or else that of a few connected workers, if they agree
  *   the list         a few workers for each set of methods send theirs. Of each list, the director
  *                    keeps the methods that it would send to that worker, and that the client may
  *                    call
@@ -13,6 +14,7 @@
 #include <string.h>
 
 #include "dataplane/serve/director.h"
+#include "dataplane/serve/proxy.h"
 #include "dataplane/serve/upstream.h"
 #include "rpc/describe.h"
 #include "rpc/forward/fanout.h"
@@ -34,6 +36,7 @@
 struct describe {
   struct rn_handler handler;
   struct rn_director *director;
+  struct rn_proxy *proxy;
   struct rn_pool *pool;
   struct rn_fanout *fanout;
   struct rn_config_route cfg; /* only its timeout */
@@ -44,7 +47,7 @@ struct describe {
   /* The workers for the call that begins. */
   const struct rn_bal_worker *chosen[ASKED_MOST];
   uint32_t chosen_count;
-  bool is_for_list;
+  bool is_for_list, is_for_mark;
   char id[sizeof("18446744073709551615")];
 
   /* The list that is being made. */
@@ -101,6 +104,9 @@ static void choose(struct describe *d, uint32_t place, uint64_t method_key, uint
   }
   for (uint32_t i = 0; i < all && d->chosen_count < ASKED_MOST; i++) {
     const struct rn_bal_worker *w = &rn_worker_set_workers(set)[(d->rotation % all + i) % all];
+    /* A lost call waits for the mark, so the worker that has lost it must not be asked. */
+    if (d->is_for_mark && rn_pool_ready(rn_proxy_pool(d->proxy), &w->addr) == 0)
+      continue;
     if ((method_key == 0 || !rn_offer_lacks(&w->offer, method_key)) &&
         !stand_for(taken, count, w, alike))
       taken[count++] = d->chosen[d->chosen_count++] = w;
@@ -295,6 +301,10 @@ static void on_answers(void *ctx, struct rn_call *c, const uint8_t *all, size_t 
       reply_list(ctx, c, all, len);
       return;
     }
+    if (a.good && rn_describe_says(a.bytes, a.len, RN_MARK_NONE)) {
+      best = a;
+      break;
+    }
     if (!a.good || (best.good && a.len == best.len && memcmp(a.bytes, best.bytes, a.len) == 0))
       continue;
     const uint64_t schema = rn_schema_hash(a.bytes, a.len);
@@ -329,24 +339,28 @@ static void ask_about(struct describe *d, struct rn_call *c, const char *method,
     is_announced |= has_offer(d->chosen[i]);
   if (!is_announced && !has_gone) /* a service takes calls before gossip tells of it */
     choose(d, place, 0, ASKED_ALIKE);
-  if (d->chosen_count > 0)
+  if (d->is_for_mark && rn_director_cfg(d->director, place, false)->idempotent)
+    rn_call_reply(c, RN_MARK_ROUTE, strlen(RN_MARK_ROUTE));
+  else if (d->chosen_count > 0)
     rn_rpc_describe_pass(c, &d->route.handler);
-  else if (has_gone) /* its calls wait, so it must not seem to lack types */
+  else if (has_gone && !d->is_for_mark) /* its calls wait, so it must not seem to lack types */
     rn_call_refuse(c, "Connection error: the workers of the method have gone");
   else
     rn_rpc_describe_unknown(c);
 }
 
-static void on_request(struct rn_call *c, const uint8_t *params, size_t len) {
+static void on_request(struct rn_call *c, const uint8_t *params, size_t params_bytes) {
   struct describe *d = RN_LIST_ENTRY(rn_call_handler(c), struct describe, handler);
   const char *method = (const char *)params;
+  const size_t len = rn_describe_name_bytes(method, params_bytes);
   d->rotation += d->chosen_count;
   d->chosen_count = 0;
   d->is_for_list = len == 0;
+  d->is_for_mark = len < params_bytes;
   if (len == 0) {
     ask_for_lists(d, c);
   } else if (len > RN_WIRE_NAME_BYTES_MAX || pattern_for(d, method, len) == NULL) {
-    rn_rpc_describe(c, params, len);
+    rn_rpc_describe(c, params, params_bytes);
   } else if (!rn_rpc_describe_may(c, method, len)) {
     rn_rpc_describe_unknown(c);
   } else {
@@ -389,6 +403,7 @@ static int init(void *self, const struct rn_module_env *env, void *shared) {
   (void)shared;
   d->handler = (struct rn_handler){ .name = RN_DESCRIBE_METHOD, .request = on_request };
   d->director = rn_modules_find(env->modules, &rn_module_director);
+  d->proxy = rn_modules_find(env->modules, &rn_module_proxy);
   d->cfg.timeout_ns = TIMEOUT_NS;
   d->route.cfg = &d->cfg;
   int err = rn_upstream_init((uint8_t *)self + l.pool, env, ASKS, &d->pool);

@@ -67,6 +67,7 @@ static int add_method(struct plugins *p, struct plugin_method *m, const struct p
     .budget_ticks = (uint64_t)((double)budget_ns * ticks_per_ns(p)),
   };
   m->handler.name = d->name;
+  m->handler.is_idempotent = d->is_idempotent;
   const int err = rn_rpc_server_add(p->env->rpc, &m->handler);
   if (err != RN_OK)
     rn_error("plugin %s: method %s: %s", plugins_table.plugins[d->plugin_idx].path, d->name,

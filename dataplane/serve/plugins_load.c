@@ -49,7 +49,7 @@ static const char *name_fault(const char *name, size_t least) {
 
 /* Adds a method. Either unary or events is given. */
 static int declare(const char *name, rpcnet_handler *unary,
-                   const struct rpcnet_stream_events *events) {
+                   const struct rpcnet_stream_events *events, bool is_idempotent) {
   if (!in_setup) {
     atomic_fetch_add_explicit(&plugins_table.strays, 1, memory_order_relaxed);
     return RPCNET_ERROR;
@@ -69,7 +69,9 @@ static int declare(const char *name, rpcnet_handler *unary,
     return RPCNET_ERROR;
   }
   struct plugin_decl *d = &plugins_table.decls[plugins_table.decl_count++];
-  *d = (struct plugin_decl){ .plugin_idx = plugins_table.count, .unary = unary };
+  *d = (struct plugin_decl){ .plugin_idx = plugins_table.count,
+                             .unary = unary,
+                             .is_idempotent = is_idempotent };
   if (events != NULL)
     d->events = *events;
   memcpy(d->name, name, strlen(name) + 1);
@@ -78,18 +80,19 @@ static int declare(const char *name, rpcnet_handler *unary,
 
 int rpcnet_app_unary(struct rpcnet_app *app, const char *name, rpcnet_handler *handler) {
   (void)app;
-  return declare(name, handler, NULL);
+  return declare(name, handler, NULL, false);
 }
 
-/* A plugin cannot die alone, so its calls are never repeated. */
+/* A plugin cannot die alone, so only a client that has lost the node uses this mark. */
 int rpcnet_app_idempotent(struct rpcnet_app *app, const char *name, rpcnet_handler *handler) {
-  return rpcnet_app_unary(app, name, handler);
+  (void)app;
+  return declare(name, handler, NULL, true);
 }
 
 int rpcnet_app_stream(struct rpcnet_app *app, const char *name,
                       const struct rpcnet_stream_events *events) {
   (void)app;
-  return declare(name, NULL, events);
+  return declare(name, NULL, events, false);
 }
 
 int rpcnet_app_concurrency(struct rpcnet_app *app, const char *methods, uint32_t places,

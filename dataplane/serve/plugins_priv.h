@@ -23,6 +23,7 @@
 struct plugin_decl {
   uint32_t plugin_idx;
   rpcnet_handler *unary; /* NULL: a streaming method */
+  bool is_idempotent;
   struct rpcnet_stream_events events;
   char name[RN_WIRE_NAME_BYTES_MAX + 1];
 };

@@ -108,8 +108,15 @@ static bool is_served(const struct rn_call *c, const char *method, size_t len) {
          rn_rpc_methods_find(c->v->methods, RN_HANDLER_STREAMING, method, len) != NULL;
 }
 
-void rn_rpc_describe(struct rn_call *c, const uint8_t *params, size_t len) {
+static void reply_mark(struct rn_call *c, const char *method, size_t len) {
+  const struct rn_rpc_method *m = rn_rpc_methods_find(c->v->methods, RN_HANDLER_UNARY, method, len);
+  const char *mark = m != NULL && m->h->is_idempotent ? RN_MARK_SERVICE : RN_MARK_NONE;
+  rn_call_reply(c, mark, strlen(mark));
+}
+
+void rn_rpc_describe(struct rn_call *c, const uint8_t *params, size_t params_bytes) {
   const char *method = (const char *)params;
+  const size_t len = rn_describe_name_bytes(method, params_bytes);
   if (len == 0) {
     list(c);
     return;
@@ -120,7 +127,9 @@ void rn_rpc_describe(struct rn_call *c, const uint8_t *params, size_t len) {
     return;
   }
   const struct rn_handler *describer = describer_of(c, method, len);
-  if (describer != NULL)
+  if (len < params_bytes)
+    reply_mark(c, method, len);
+  else if (describer != NULL)
     rn_rpc_describe_pass(c, describer);
   else
     rn_rpc_describe_plain(c);

@@ -9,8 +9,8 @@
 #include "wire/schema.h"
 
 /* The function `request` of the method. Without params it answers with the list. Else the params
- * are the name of a method. */
-void rn_rpc_describe(struct rn_call *c, const uint8_t *params, size_t len);
+ * are the name of a method, which RN_DESCRIBE_MARK may follow. */
+void rn_rpc_describe(struct rn_call *c, const uint8_t *params, size_t params_bytes);
 
 /* For the schema check: */
 

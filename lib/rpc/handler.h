@@ -27,6 +27,8 @@ struct rn_handler {
   bool early;
   /* Its service has gone, and may come back: rn_listed.absent. */
   bool is_absent;
+  /* Unary: its service lets a lost call run again. */
+  bool is_idempotent;
 
   /* Unary: the request. Gossip: the message, which lib/wire/swim.h can read. params are valid
    * during this function. To keep them until the answer, call rn_call_hold before it returns. */

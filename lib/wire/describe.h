@@ -22,6 +22,12 @@
 /* How the error begins if no list would have the method. */
 #define RN_DESCRIBE_UNKNOWN "No description: there is no such method"
 
+/* Behind a method's name, this asks what marks the method as idempotent. The results follow. */
+#define RN_DESCRIBE_MARK "\nidempotent"
+#define RN_MARK_SERVICE  "service"
+#define RN_MARK_ROUTE    "route"
+#define RN_MARK_NONE     "none"
+
 #define RN_DESCRIBE_LINES_MAX 4096u
 #define RN_DESCRIBE_BYTES_MAX (1u << 20) /* of the list */
 
@@ -49,6 +55,17 @@ static inline bool rn_is_describer(const char *name, size_t len) {
 static inline bool rn_describe_says_unknown(const void *text, size_t len) {
   const size_t bytes = sizeof(RN_DESCRIBE_UNKNOWN) - 1;
   return len >= bytes && memcmp(text, RN_DESCRIBE_UNKNOWN, bytes) == 0;
+}
+
+/* The length of the parameters without RN_DESCRIBE_MARK, if they end with it. */
+static inline size_t rn_describe_name_bytes(const char *params, size_t len) {
+  const size_t suffix = sizeof(RN_DESCRIBE_MARK) - 1;
+  return len > suffix && memcmp(params + len - suffix, RN_DESCRIBE_MARK, suffix) == 0 ? len - suffix
+                                                                                      : len;
+}
+
+static inline bool rn_describe_says(const void *result, size_t len, const char *mark) {
+  return len == strlen(mark) && memcmp(result, mark, len) == 0;
 }
 
 /* The start of the line, up to the name. */

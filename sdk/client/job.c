@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "client/cluster/cluster.h"
+#include "client/inquiry.h"
 #include "sys/clock.h"
 #include "wire/rpc.h"
 
@@ -114,7 +115,8 @@ void rn_job_admit(struct rn_job *job, size_t request_bytes) {
   else if (request_bytes > cl->options.max_bytes)
     rn_job_fail(job, RN_REASON_CLIENT_TOO_LARGE,
                 "%zu bytes of parameters are more than the option max_bytes allows", request_bytes);
-  else if (cl->active >= cl->options.calls)
+  else if (cl->active >= cl->options.calls &&
+           cl->active - cl->options.calls >= rn_inquiry_count(cl))
     rn_job_fail_as(job, RN_REASON_CLIENT_CALLS, "%s: %u %s", job->method, cl->active,
                    rn_reason_text(RN_REASON_CLIENT_CALLS));
   else

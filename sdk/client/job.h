@@ -119,7 +119,7 @@ void rn_job_broke(struct rn_job *job, struct rn_rpc_client_call *ended,
 void rn_jobs_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *conn,
                        const struct rn_quic_close *why);
 /* Moves the jobs of a silent connection that may run twice and can go elsewhere. With may_fail, it
- * fails the other unary calls that the server has never acknowledged. Returns whether any job
- * remains on the connection. Not from within events of the client; it may run functions of the
+ * takes the other unary calls that the server has never acknowledged as lost. Returns whether any
+ * job remains on the connection. Not from within events of the client; it may run functions of the
  * user. */
 bool rn_jobs_divert(struct rpcnet_client *cl, const struct rn_quic_conn *silent, bool may_fail);

@@ -7,6 +7,7 @@
 
 #include "client/cluster/cluster.h"
 #include "client/holdback.h"
+#include "client/inquiry.h"
 #include "quic/close_text.h"
 #include "util/err.h"
 
@@ -75,6 +76,13 @@ static bool goes_on(struct rn_job *job, struct rn_rpc_client_call *ended, struct
   return true;
 }
 
+/* A worker that has lost only its service knows the mark, and has another text. */
+static bool is_loss_of_worker(struct rn_setback s, const char *text, size_t len) {
+  const char *broken = rn_reason_text(RN_REASON_FWD_BROKEN);
+  return s.kind == RN_SETBACK_LOST && text != NULL && len == strlen(broken) &&
+         memcmp(text, broken, len) == 0;
+}
+
 bool rn_job_takes_error(struct rn_job *job, struct rn_rpc_client_call *ended,
                         const struct rn_status *st, const char *text, size_t len) {
   const struct rn_setback s = rn_setback_of(st, text, len);
@@ -89,6 +97,8 @@ bool rn_job_takes_error(struct rn_job *job, struct rn_rpc_client_call *ended,
     job->detour.state = RN_DETOUR_NONE; /* this is no reason to move to the spare */
     rn_directors_suspect(&job->cl->directors);
   }
+  if (is_loss_of_worker(s, text, len) && rn_inquiry_takes(job, ended, NULL))
+    return true;
   /* The server knows our deadline, and may notice it first. Programs get one status for that. */
   if (code == RPCNET_CODE_DEADLINE_EXCEEDED && rn_terms_is_due(rn_client_now(), job->until_ns))
     rn_job_expire(job);
@@ -107,6 +117,8 @@ static void lose(struct rn_job *job, struct rn_rpc_client_call *ended, enum rn_s
   struct rpcnet_client *cl = job->cl;
   const enum rn_retry_verdict verdict =
       decide(job, &job->retry, (struct rn_setback){ .kind = (uint8_t)kind });
+  if (verdict == RN_RETRY_NO && kind == RN_SETBACK_LOST && rn_inquiry_takes(job, ended, cause))
+    return;
   if (verdict == RN_RETRY_NO)
     rn_job_fail(job, job->ops->is_stream ? RN_REASON_CLIENT_STREAM_LOST : RN_REASON_CLIENT_LOST,
                 "%s", cause);
@@ -222,7 +234,7 @@ bool rn_jobs_divert(struct rpcnet_client *cl, const struct rn_quic_conn *silent,
         job->rpc != NULL &&
         (decide(job, &counts, (struct rn_setback){ .kind = RN_SETBACK_LOST }) != RN_RETRY_NO ||
          (may_fail && !job->ops->is_stream && !rn_rpc_client_is_acknowledged(job->rpc)));
-    if (may_leave && (job->choice == NULL || rn_place_has_other(cl->cluster, job)))
+    if (may_leave && (job->choice == NULL || rn_place_other(cl->cluster, job) != NULL))
       lose(job, NULL, RN_SETBACK_LOST, SILENT_TEXT);
     else
       any_remains = true;

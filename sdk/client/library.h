@@ -1,7 +1,7 @@
 /* sdk/client/library.h: what the files of librpcnet share. Only they include it.
  *
  *   open.c      options; open and close
- *   job.c       what calls and streams share; job_retry.c and holdback.c: their retries
+ *   job.c       what calls and streams share; job_retry.c, holdback.c, inquiry.c: their retries
  *   calls.c     calls, from their start to their one answer; calls_user.c: the user's functions
  *   stream.c    streaming calls; stream_user.c: the user's functions
  *   terms.c     the options of one call or stream; terms_job.c: its parent
@@ -120,6 +120,7 @@ struct rpcnet_client {
   struct rn_budget budget;
   struct rn_list sent;      /* jobs on any connection */
   struct rn_list held_back; /* the queues of holdback.c */
+  struct rn_list inquiries; /* the questions of inquiry.c */
   uint32_t active;          /* calls and streams that count for the option `calls` */
   uint64_t busy_ns;         /* when there last was something to do */
   uint64_t left_ns;         /* when a thread last gave back the turn */

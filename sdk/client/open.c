@@ -313,9 +313,9 @@ struct rpcnet_client *rn_library_open(const char *server,
   cl->forks = rn_forks();
   pthread_mutex_init(&cl->lock, NULL);
   pthread_cond_init(&cl->changed, NULL);
-  struct rn_list *const lists[] = { &cl->all,         &cl->started,   &cl->cancelled,
-                                    &cl->waiters,     &cl->sent,      &cl->streams,
-                                    &cl->stream_news, &cl->followers, &cl->held_back };
+  struct rn_list *const lists[] = { &cl->all,       &cl->started,  &cl->cancelled,   &cl->waiters,
+                                    &cl->sent,      &cl->streams,  &cl->stream_news, &cl->followers,
+                                    &cl->held_back, &cl->inquiries };
   for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
     rn_list_init(lists[i]);
   cl->epoll = cl->timer = cl->bell = -1;

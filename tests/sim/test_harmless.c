@@ -26,8 +26,6 @@ static const char usage[] =
     "A single seed prints its plan, each call's steps, and the nodes' logs.\n"
     "example: test_harmless --seed 7\n";
 
-enum outcome { PASSED, FAILED, LACKED_MARKS = 100 };
-
 static bool was_sent_into_outage(const struct record *r) {
   const bool had_begun = r->runs > 0 && r->begun_ns <= machine_time_ns(r->burst->begun_by_ms);
   return r->burst->verdict == VERDICT_BEGUN && !had_begun && r->code == RPCNET_CODE_UNAVAILABLE &&
@@ -35,14 +33,13 @@ static bool was_sent_into_outage(const struct record *r) {
 }
 
 /* Returns what is wrong with a call, or NULL. */
-static const char *fault_of(const struct plan *p, const struct record *r) {
+static const char *fault_of(const struct record *r) {
   const struct plan_burst *b = r->burst;
   if (r->runs > 1 && b->kind != KIND_IDEMPOTENT)
     return "it ran twice";
   if (r->code == RPCNET_CODE_DATA_LOSS)
     return r->text;
-  const bool is_marked = p->has_client_marks && b->kind == KIND_IDEMPOTENT;
-  if (b->verdict == VERDICT_MAY || (was_sent_into_outage(r) && !is_marked))
+  if (b->verdict == VERDICT_MAY || was_sent_into_outage(r))
     return NULL;
   if (r->ended_ns == 0)
     return "it hangs";
@@ -55,7 +52,7 @@ static bool burst_passes(const struct plan *p, const struct plan_burst *b,
   const struct record *first = NULL;
   uint32_t faults = 0;
   for (const struct record *r = records + b->first; r < records + b->first + b->count; r++) {
-    if (fault_of(p, r) != NULL && faults++ == 0)
+    if (fault_of(r) != NULL && faults++ == 0)
       first = r;
   }
   if (first == NULL)
@@ -66,22 +63,19 @@ static bool burst_passes(const struct plan *p, const struct plan_burst *b,
          " call %td (%u of %u, %s, %s, reference %u ms, runs %u) after %llu ms, code %d: %s\n",
          p->seed, first - records, faults, b->count, plan_method(b->kind, b->takes_slot),
          plan_path_name(p->callers[b->caller].path), b->reference_ms, first->runs,
-         took_ns / RN_NS_PER_MS, first->code, fault_of(p, first));
+         took_ns / RN_NS_PER_MS, first->code, fault_of(first));
   return false;
 }
 
-static enum outcome judge(const struct plan *p, const struct record *records) {
-  bool has_failed = false, has_lacked = false;
+static bool plan_passes(const struct plan *p, const struct record *records) {
+  bool passes = true;
   for (uint32_t i = 0; i < p->burst_count; i++)
-    has_failed |= !burst_passes(p, &p->bursts[i], records);
-  for (const struct record *r = records; r < records + p->call_count; r++)
-    has_lacked |= r->burst->kind == KIND_IDEMPOTENT && was_sent_into_outage(r);
-  return has_failed ? FAILED : has_lacked ? LACKED_MARKS : PASSED;
+    passes &= burst_passes(p, &p->bursts[i], records);
+  return passes;
 }
 
 /* Each seed has a process of its own, so that no seed depends on earlier ones. */
-static enum outcome run(uint64_t seed, bool has_client_marks, const struct pki *pki,
-                        const char *dir) {
+static bool seed_passes(uint64_t seed, const struct pki *pki, const char *dir) {
   static struct plan plan;
   int status = 0;
   const pid_t child = fork();
@@ -91,22 +85,12 @@ static enum outcome run(uint64_t seed, bool has_client_marks, const struct pki *
       plan_draw(&plan, seed, SECONDS, 1);
     if (machine_traces)
       plan_print(&plan);
-    plan.has_client_marks = has_client_marks;
-    _exit((int)judge(&plan, play(&plan, pki, dir)));
+    _exit(plan_passes(&plan, play(&plan, pki, dir)) ? 0 : 1);
   }
   must(child < 0 || waitpid(child, &status, 0) != child, "a process");
   if (WIFSIGNALED(status))
     printf("seed=%" PRIu64 " ended by signal %d\n", seed, WTERMSIG(status));
-  return status == 0 ? PASSED : WEXITSTATUS(status) == LACKED_MARKS ? LACKED_MARKS : FAILED;
-}
-
-/* An idempotent call may fail in an outage only because its sender does not know the mark. */
-static bool seed_passes(uint64_t seed, const struct pki *pki, const char *dir) {
-  const enum outcome outcome = run(seed, false, pki, dir);
-  if (outcome != LACKED_MARKS)
-    return outcome == PASSED;
-  printf("seed %" PRIu64 " runs again, with clients that mark idempotent methods\n", seed);
-  return run(seed, true, pki, dir) == PASSED;
+  return status == 0;
 }
 
 /* An oracle that excuses many calls proves little. */

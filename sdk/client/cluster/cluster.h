@@ -219,8 +219,9 @@ int rn_place_pick(struct rn_cluster_client *c, struct rn_choice *choice,
 uint64_t rn_place_gone_ns(struct rn_cluster_client *c, const struct rn_choice *choice);
 /* Lets the grace begin anew for the methods of a worker that has left, and had these tags. */
 void rn_place_await(struct rn_cluster_client *c, const struct rn_tags *tags);
-/* Whether a sent job could go to another worker that is up, or to its own on a new connection. */
-bool rn_place_has_other(struct rn_cluster_client *c, const struct rn_job *job);
+/* Where a sent job could go: to another worker that is up, or to its own on a new connection. It
+ * prefers a worker that may have the method. NULL: there is none. */
+const struct rn_worker *rn_place_other(struct rn_cluster_client *c, const struct rn_job *job);
 /* rn_bal_starved, for a job without a worker. */
 void rn_place_starved(struct rn_cluster_client *c, struct rn_choice *choice);
 /* The job waits for the connection to this worker. */

@@ -184,8 +184,10 @@ static const struct rn_worker *best_hope(struct rn_cluster_client *c,
   return found;
 }
 
-bool rn_place_has_other(struct rn_cluster_client *c, const struct rn_job *job) {
+const struct rn_worker *rn_place_other(struct rn_cluster_client *c, const struct rn_job *job) {
   const uint64_t own = rn_worker_of(job->peer)->key;
+  const uint64_t method_key = rn_bal_key(job->method, strlen(job->method));
+  const struct rn_worker *found = NULL;
   struct rn_tags tags;
   (void)rn_choice_read_tags(job->choice->tags, &tags);
   RN_FOR_WORKERS(w, c) {
@@ -194,10 +196,14 @@ bool rn_place_has_other(struct rn_cluster_client *c, const struct rn_job *job) {
     const bool is_silent =
         d->state == RN_DIALLER_DOUBTED || (d->deserted != NULL && d->left.count > 0);
     if ((is_new || (w->key != own && !is_silent)) && !w->down &&
-        rn_place_allows(job->choice, &tags, w))
-      return true;
+        rn_place_allows(job->choice, &tags, w)) {
+      const struct rn_offer offer = spec_of(w).worker.offer;
+      found = w;
+      if (!rn_offer_lacks(&offer, method_key))
+        break;
+    }
   }
-  return false;
+  return found;
 }
 
 static void say_no_list(const struct rn_cluster_client *c, char *out) {

@@ -100,8 +100,6 @@ static void open_client(struct callers *c, const struct plan_caller *caller) {
   }
   c->client = caller->path == PATH_CLUSTER ? rpcnet_cluster_open(servers, &options, NULL)
                                            : rpcnet_client_open(servers, &options);
-  for (int takes_slot = 0; c->plan->has_client_marks && takes_slot <= 1; takes_slot++)
-    rpcnet_client_idempotent(c->client, plan_method(KIND_IDEMPOTENT, takes_slot));
   c->fd = rpcnet_client_fd(c->client);
   must(rpcnet_client_error(c->client)[0] != '\0', rpcnet_client_error(c->client));
 }

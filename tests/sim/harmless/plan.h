@@ -54,8 +54,9 @@ enum plan_kind { KIND_UNARY, KIND_IDEMPOTENT, KIND_STREAM };
 
 enum plan_verdict {
   VERDICT_MUST,
-  /* A unary call may be sent to a node that is cut off, while a second node answers. It may then
-   * fail as UNAVAILABLE and "may have run", unless a handler had begun it by begun_by_ms. */
+  /* A unary call that is not idempotent may be sent to a node that is cut off, while a second node
+   * answers. It may then fail as UNAVAILABLE and "may have run", unless a handler had begun it by
+   * begun_by_ms. */
   VERDICT_BEGUN,
   VERDICT_MAY,
 };
@@ -84,8 +85,7 @@ struct plan_burst {
 
 struct plan {
   uint64_t seed;
-  bool has_apps_tags;    /* workers have their role in apps.tags, not in cluster.tags */
-  bool has_client_marks; /* callers mark idempotent methods too; never drawn */
+  bool has_apps_tags; /* workers have their role in apps.tags, not in cluster.tags */
   uint32_t host_count, caller_count, event_count, burst_count, call_count;
   struct plan_host hosts[PLAN_HOSTS]; /* in the order of their roles */
   struct plan_caller callers[PLAN_CALLERS];

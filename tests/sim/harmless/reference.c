@@ -265,9 +265,9 @@ static enum plan_verdict verdict_at(const struct bound *b, const struct plan_eve
     return may_owe && burst->takes_slot && 2.0 * e->for_ms + PROBE_MS > OWED_MS ? VERDICT_MAY
                                                                                 : VERDICT_MUST;
   }
-  if (burst->kind == KIND_STREAM)
+  if (burst->kind == KIND_STREAM || may_repeat)
     return VERDICT_MUST;
-  /* Clause 3. A silent node cannot pass on its service's mark of an idempotent method. */
+  /* Clause 3. A call that a silent node has not acknowledged may fail, if another node answers. */
   const bool has_other = peers_of(b, e->target) != 1u << e->target;
   return has_other && burst->at_ms <= e->at_ms + e->for_ms ? VERDICT_BEGUN : VERDICT_MUST;
 }

@@ -39,6 +39,23 @@ static void add_waiting_calls(struct plan *p, uint32_t at_ms) {
   add_call(p, PATH_CLUSTER, PLAN_DIRECTORS, at_ms, 10);
 }
 
+/* Idempotent calls on each path, before a node is cut off for good, and just afterwards. */
+static void add_loss(struct plan *p, uint32_t host) {
+  add_host(p, ROLE_WORKER);
+  add_event(p, EVENT_OUTAGE, host, 10000, 900000);
+  for (enum plan_path path = PATH_FORWARDED; path <= PATH_GATEWAY; path++) {
+    add_call(p, path, PLAN_DIRECTORS, 8000, 4000);
+    struct plan_burst *b = &p->bursts[p->burst_count++ - 1];
+    b[0].kind = KIND_IDEMPOTENT;
+    b[0].takes_slot = false;
+    b[0].count = 4;
+    b[1] = b[0];
+    b[1].first += b[0].count;
+    b[1].at_ms = 10010;
+    p->call_count = b[1].first + b[1].count;
+  }
+}
+
 bool plan_restart(struct plan *p, uint64_t seed) {
   *p = (struct plan){ .seed = seed, .has_apps_tags = seed % 2 != 0 };
   for (uint32_t i = 0; i <= WORKER; i++)
@@ -78,6 +95,12 @@ bool plan_restart(struct plan *p, uint64_t seed) {
     add_event(p, EVENT_RESTART, DIRECTOR, 2000, 1000);
     add_call(p, PATH_GATEWAY, DIRECTOR, 1000, 10);
     add_waiting_calls(p, 10000);
+    return true;
+  case 7:
+    add_loss(p, WORKER);
+    return true;
+  case 8:
+    add_loss(p, DIRECTOR);
     return true;
   default:
     return false;

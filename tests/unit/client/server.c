@@ -112,6 +112,9 @@ static void count(struct rn_call *c, const uint8_t *params, size_t len) {
 }
 
 static const struct rn_handler counter = { .name = "count", .early = true, .request = count };
+static const struct rn_handler marked_counter = { .name = "count",
+                                                  .is_idempotent = true,
+                                                  .request = count };
 
 static void pass_on(struct rn_call *c, const uint8_t *params, size_t len) {
   rn_call_error(c, (const char *)params, len);
@@ -421,7 +424,7 @@ struct server *server_start(const struct server_options *o) {
       abort();
   if (rn_rpc_server_add(s->peer.server, &with_tickets[0]) != RN_OK ||
       rn_rpc_server_add(s->peer.server, &with_tickets[1]) != RN_OK ||
-      rn_rpc_server_add(s->peer.server, &counter) != RN_OK ||
+      rn_rpc_server_add(s->peer.server, o->marks ? &marked_counter : &counter) != RN_OK ||
       rn_rpc_server_add(s->peer.server, &sinker) != RN_OK ||
       rn_rpc_server_add(s->peer.server, &passer) != RN_OK || rn_sys_event(&s->bell) != RN_OK ||
       pthread_create(&s->thread, NULL, serve, s) != 0)

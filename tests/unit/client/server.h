@@ -18,6 +18,7 @@ struct server_options {
   bool early;                /* resumes sessions, and runs `count` on early data */
   bool h3_only;              /* as a server of the Rust crate, or an older node */
   bool director;             /* see server_tell; get_worker is never answered */
+  bool marks;                /* `count` is idempotent */
   bool roomy;                /* takes thousands of calls at a time */
   bool wide;                 /* its streams begin with their whole window */
   uint32_t secret;    /* servers with different secrets cannot reset each other's connections */

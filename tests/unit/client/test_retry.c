@@ -116,6 +116,37 @@ TEST_WITH(the_attempts_of_all_hops_count, start, stop) {
   expect_both(*state, &lost_thrice, 1, false, 0);
 }
 
+static void redeploy(struct fix *f, bool marks) {
+  const uint16_t port = server_port(f->server);
+  server_stop(f->server);
+  f->server = server_start(&(struct server_options){ .own = f->pki, .port = port, .marks = marks });
+}
+
+static const struct rn_status *worker_lost(void) {
+  static struct rn_status st;
+  st = rn_reason_status(RN_REASON_FWD_BROKEN, RN_HAS(ATTEMPTS));
+  st.attempts = 1;
+  return &st;
+}
+
+TEST_WITH(a_call_whose_worker_is_lost_follows_the_present_mark_of_its_service, start, stop) {
+  struct fix *f = *state;
+  const struct rpcnet_client_options o = { RPCNET_SIZE(o), .calls = 1 };
+  rpcnet_client_close(f->cl);
+  f->cl = rpcnet_client_open(f->at, &o);
+  redeploy(f, true);
+  server_set_back(f->server, worker_lost(), 2);
+  expect(run(f, false, LARGE, WAIT_MS), RPCNET_ANSWER_OK, 1, "");
+  server_set_back(f->server, worker_lost(), 3);
+  expect(run(f, false, 1, WAIT_MS), RPCNET_ANSWER_ERROR, 1, worker_lost()->text);
+  server_set_back(f->server, &lost, 1); /* the service that ran the call had no mark */
+  expect(run(f, false, 1, WAIT_MS), RPCNET_ANSWER_ERROR, 1, "the cause");
+  redeploy(f, false);
+  server_set_back(f->server, worker_lost(), 1);
+  expect(run(f, false, 1, WAIT_MS), RPCNET_ANSWER_ERROR, 1, worker_lost()->text);
+  assert_int_equal(server_runs(f->server), 0);
+}
+
 TEST_WITH(resets_are_named_and_retried_within_the_budget, start, stop) {
   struct fix *f = *state;
   const char *cause = strrchr(rn_reason_text(RN_REASON_NO_SEND_BUFFER), ':');

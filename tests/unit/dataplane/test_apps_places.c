@@ -6,6 +6,7 @@
 #include "quic/window.h"
 #include "rpc/client_priv.h"
 #include "wire/claim.h"
+#include "wire/describe.h"
 
 #define TURNED_BACK (RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE))
 
@@ -198,6 +199,33 @@ TEST_WITH(an_idempotent_call_goes_back_when_its_application_dies, begin_with_one
   const struct heard *h = job(dispatcher, "app.again", 5);
   close_app(0);
   assert_true(h->done == 1 && h->flags == RN_HAS(NO_PLACE));
+}
+
+static void on_mark(void *out, struct rn_rpc_client_call *call, const struct rn_rpc_result *r) {
+  (void)call;
+  assert_true(r->err == RN_OK && r->len < sizeof(RN_MARK_SERVICE));
+  memcpy(out, r->data, r->len);
+}
+
+static void expect_mark(const char *expected) {
+  static const char question[] = "app.again" RN_DESCRIBE_MARK;
+  char mark[sizeof(RN_MARK_SERVICE)] = "";
+  struct rn_rpc_client_call *call = NULL;
+  assert_int_equal(rn_rpc_client_call(w->rpc_client, dispatcher, RN_DESCRIBE_METHOD, question,
+                                      strlen(question), 0, on_mark, mark, &call),
+                   RN_OK);
+  turns(10);
+  assert_string_equal(mark, expected);
+}
+
+TEST_WITH(a_method_is_idempotent_only_while_all_its_versions_are, begin_with_one_place, stop) {
+  serve_method(0, 9, RN_ATTACH_UNARY, "app.again", true, RN_OK);
+  expect_mark(RN_MARK_SERVICE);
+  open_app(1);
+  serve_method(1, 9, RN_ATTACH_UNARY, "app.again", false, RN_OK);
+  expect_mark(RN_MARK_NONE);
+  close_app(1);
+  expect_mark(RN_MARK_SERVICE);
 }
 
 TEST_WITH(a_large_request_of_an_unknown_method_is_refused_at_its_head, begin_with_one_place, stop) {
