@@ -1,0 +1,23 @@
+/* lib/quic/quirks/expiry.h: what a connection's timer needs of ngtcp2's private fields. */
+#pragma once
+#include "quic/quirks/quirks.h"
+#include "quic/quirks/steady.h"
+
+/* When ngtcp2 wants to be called, with the time of the next packet put off by late_ns (quirks.h).
+ * Otherwise a timer would wake the lcore after each answer, for nothing. */
+static inline uint64_t expiry_ns(const struct rn_quic_conn *c, uint64_t late_ns) {
+  uint64_t *const pace_ns = &c->ng->tx.pacing.next_ts, next_ns = *pace_ns;
+  if (late_ns == PACE_ALL_SENT_NS && c->ng->pmtud == NULL && c->ng->pv == NULL &&
+      c->ng->pktns.rtb.probe_pkt_left == 0)
+    *pace_ns = UINT64_MAX;
+  else if (next_ns != UINT64_MAX)
+    *pace_ns += late_ns;
+  const uint64_t at = c->steady ? steady_expiry(c->ng) : ngtcp2_conn_get_expiry(c->ng);
+  *pace_ns = next_ns;
+  return at;
+}
+
+/* Whether ngtcp2_conn_handle_expiry may forget one of our connection IDs. */
+static inline bool expiry_may_forget_cid(const struct rn_quic_conn *c) {
+  return c->ng->scid.num_retired != 0;
+}
