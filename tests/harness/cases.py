@@ -18,6 +18,10 @@ from nodes import Failed, World
 CASES = []
 
 
+class Skipped(Exception):
+    """The machine lacks what the case needs."""
+
+
 def case(function):
     CASES.append(function)
     return function
@@ -45,6 +49,9 @@ def report(name, function, *arguments, more="", logs=list):
     try:
         result = function(*arguments)
         result = asyncio.run(result) if inspect.iscoroutine(result) else result
+    except Skipped as why:
+        print(f"skip {name}: {why}\n", end="", flush=True)
+        return True
     except Exception as why:  # a case that raises has failed; the others go on
         verdict(name, str(why) or repr(why))
         trace = [] if isinstance(why, Failed) else traceback.format_exc().splitlines()

@@ -15,7 +15,7 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import case, main, note
+from cases import Skipped, case, main, note
 from nodes import BUILD, PATIENCE_S, check, until
 
 HAS_HUGE_PAGES = Path("/sys/kernel/mm/transparent_hugepage").exists()
@@ -38,7 +38,7 @@ def one_lcore_starts_small_and_gets_huge_pages_when_busy(world):
     node = world.add("node", limits=None)
     expect_at_most(node, 12)
     if not HAS_HUGE_PAGES:
-        return
+        raise Skipped("the kernel has no transparent huge pages")
 
     def huge_kib():
         maps = Path(f"/proc/{node.pids()['dataplane']}/smaps").read_text(encoding="utf-8")
