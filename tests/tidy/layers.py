@@ -113,6 +113,10 @@ OF_NGTCP2 = {f"lib/quic/{name}" for name in (
     "backlog.c", "conn.c", "liveness.c", "mtu.c", "order.h", "rx.c", "tx.c", "window.c",
     "quirks/ack.c", "quirks/brief.c", "quirks/frame.h", "quirks/pack.c", "quirks/prefetch.c", "quirks/steady.h", "quirks/steady_tx.c",
 )}
+# A file can also get those headers through another one. Every private field is reached from an
+# ngtcp2_conn, or from a stream that was looked up in it.
+QUIRKS = "lib/quic/quirks/"
+NGTCP2_POINTER = re.compile(r"\bngtcp2_(?:conn|strm)\s*\*\s*(?:const\s+)?(\w+)")
 
 # Functions that a sans-IO layer never calls: allocation, time, randomness, I/O, threads.
 CALLS = re.compile(
@@ -278,6 +282,17 @@ def check_private_headers(tree: Tree) -> Iterator[tuple[str, int, str]]:
             yield path, line_of(text, found[0].start()), f"{found[0].group(2)} is private to ngtcp2: use a file that has it already"
         elif not found and path in OF_NGTCP2:
             yield path, 1, "it includes no private header of ngtcp2 any more: remove it from OF_NGTCP2 in tests/tidy/layers.py"
+
+
+def check_private_fields(tree: Tree) -> Iterator[tuple[str, int, str]]:
+    """only the quirks and the listed files use private fields of ngtcp2"""
+    for path in c_files(tree):
+        if path in OF_NGTCP2 or path.startswith(QUIRKS) or layer_of(path) in FREE:
+            continue
+        text = code_only(tree.read(path))
+        pointers = "|".join({"ng", *NGTCP2_POINTER.findall(text)})
+        for m in re.finditer(rf"\b(?:{pointers})\s*->\s*\w+|\bngtcp2_conn_find_stream\b", text):
+            yield path, line_of(text, m.start()), f"{m.group()} is private to ngtcp2: add an accessor to {QUIRKS}"
 
 
 def check_sans_io(tree):

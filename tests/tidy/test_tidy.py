@@ -75,6 +75,11 @@ WRONG = {
         {"lib/util/a.c": "#include <time.h>\n"},
         {"dataplane/a.c": "#include <openssl/ssl.h>\n"},
     ],
+    "private_fields": [
+        {"lib/quic/a.c": "int f(struct rn_quic_conn *c) { return c->ng->flags; }\n"},
+        {"lib/quic/a.h": "int f(const ngtcp2_conn *other) { return other->flags; }\n"},
+        {"lib/quic/a.c": "int f(ngtcp2_conn *ng) { return ngtcp2_conn_find_stream(ng, 0)->flags; }\n"},
+    ],
     "private_headers": [
         {"lib/quic/a.c": '#include "ngtcp2_conn.h"\n'},
         {"dataplane/a.h": "#include <ngtcp2_map.h>\n"},
