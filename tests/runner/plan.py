@@ -242,7 +242,7 @@ LONG_PROGRAMS = [
     "tests/system/mixed_versions.py --92b97d6",
     "tests/interop/rolling.py",
     "tests/interop/balancers.py",
-    "tests/system/director_faults.py --long releases_stand_in_for_each_other",
+    "tests/system/director_faults.py --long releases_stand_in_for_each_other a_call_of_an_idempotent_route_outlives_its_director",
     "tests/system/oversight.py --long spans_outlast_the_collector one_client_is_held_to_its_rate",
     "tests/system/service_context.py --long",
     "tests/system/service_places.py --long",

@@ -204,6 +204,17 @@ def a_director_without_the_rate_does_not_stand_in(world):
             until(lambda n=count: shop.listed(a) == n, PATIENCE_S, f"{count} directors are listed after {sections}")
 
 
+@long_case
+def a_call_of_an_idempotent_route_outlives_its_director(world):
+    shop = Shop(world)
+    for director in shop.directors:
+        director.configure(director={"routes": [{**ROUTES[0], "idempotent": True}]})
+    with shop:
+        caller = Caller(shop, shop.directors[:1], "a").comes_to(*shop.directors)
+        shop.directors[0].kill()
+        caller.must("call", "job")
+
+
 @case
 def clients_leave_a_director_that_reaches_no_worker(world):
     with Shop(world) as shop:
