@@ -31,7 +31,7 @@ subdir('host')
 # rpcnetd: no cryptography, no event library, nothing that reads from the network.
 parent_lib = static_library('rn_parent',
   'supervisor/cert_files.c', 'supervisor/child.c', 'supervisor/dev.c', 'supervisor/dev_files.c', 'supervisor/handover.c', 'supervisor/http_listen.c', 'supervisor/parent.c', 'supervisor/parent_config.c', 'supervisor/parent_cores.c', 'supervisor/parent_req.c', 'supervisor/plugin_files.c', 'supervisor/port_attach.c', 'supervisor/program.c', 'supervisor/udp_guard.c',
-  'supervisor/parent_gateway.c', 'supervisor/parent_helpers.c', 'supervisor/parent_relay.c', 'supervisor/upgrade.c', 'supervisor/upgrade_trial.c',
+  'supervisor/parent_gateway.c', 'supervisor/parent_helpers.c', 'supervisor/parent_relay.c', 'supervisor/parent_vhost.c', 'supervisor/upgrade.c', 'supervisor/upgrade_trial.c',
   c_args: version_arg, include_directories: inc, dependencies: [bpf_dep, config_dep, host_dep, mandate_dep, ring_dep, secret_file_dep, sys_dep, util_dep],
   kwargs: from_root)
 parent_dep = declare_dependency(link_with: parent_lib, include_directories: inc,

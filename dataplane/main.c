@@ -45,6 +45,7 @@ enum {
   OPT_KEEPER,
   OPT_SOCKETS,
   OPT_RELAY,
+  OPT_VHOST,
   OPT_TRY
 };
 
@@ -114,6 +115,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   case OPT_RELAY:
     if (sscanf(arg, "%d:%u", &a->relay_fd, &a->relay_reach) != 2)
       argp_error(state, "--relay %s: not FD:REACH", arg);
+    return 0;
+  case OPT_VHOST:
+    a->grant.vhost_fd = atoi(arg);
     return 0;
   case OPT_TRY:
     a->only_try = true;
@@ -430,6 +434,7 @@ int main(int argc, char **argv) {
     { "keeper", OPT_KEEPER, "FD", 0, "A socket that outlives this process", 0 },
     { "sockets", OPT_SOCKETS, "FD:GROUPS:ADDRESSES", 0, "The sockets of driver udp", 0 },
     { "relay", OPT_RELAY, "FD:REACH", 0, "The memory and the doorbell of rpcnet-relay", 0 },
+    { "vhost", OPT_VHOST, "FD", 0, "The channel by which rpcnetd connects to port.socket", 0 },
     { "try", OPT_TRY, NULL, 0, "Read the region and load the plugins, ring the doorbell, and end",
       0 },
     { 0 },

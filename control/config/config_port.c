@@ -1,4 +1,4 @@
-/* control/config/config_port.c: checks port.addresses, port.routes and port.service_addresses. */
+/* control/config/config_port.c: checks the port's addresses and routes. */
 #include <stdio.h>
 
 #include "config/routes.h"
@@ -67,8 +67,17 @@ static void check_port_addresses(struct rn_config_load *l) {
   }
 }
 
+static void check_port_mac(struct rn_config_load *l) {
+  uint8_t mac[6];
+  const char *wrong = rn_config_port_mac(&l->cfg.port, mac);
+  if (wrong != NULL && l->given[RN_CONFIG_port_driver].seen != RN_CONFIG_BAD)
+    rn_config_report(l->errs, RN_CONFIG_CONTRADICTION, l->given[RN_CONFIG_port_mac].at, "port.mac",
+                     "%s: %s", l->cfg.port.mac, wrong);
+}
+
 void rn_config_check_port_lists(struct rn_config_load *l) {
   const struct rn_config_port *p = &l->cfg.port;
+  check_port_mac(l);
   if (l->given[RN_CONFIG_port_addresses].seen == RN_CONFIG_GIVEN)
     check_port_addresses(l);
   if (p->routes_count > 0 && l->given[RN_CONFIG_port_addresses].seen != RN_CONFIG_BAD &&

@@ -155,6 +155,15 @@ static void add_bond(yyjson_mut_doc *doc, yyjson_mut_val *port, const struct rn_
   }
 }
 
+static void add_mac(yyjson_mut_doc *doc, yyjson_mut_val *port, const struct rn_config_port *p) {
+  uint8_t m[6];
+  char text[18];
+  if (!rn_config_port_chooses_mac(p) || rn_config_port_mac(p, m) != NULL)
+    return;
+  snprintf(text, sizeof(text), "%02x:%02x:%02x:%02x:%02x:%02x", m[0], m[1], m[2], m[3], m[4], m[5]);
+  yyjson_mut_obj_add_strcpy(doc, port, "mac", text);
+}
+
 static void add_port(yyjson_mut_doc *doc, yyjson_mut_val *result, const struct rn_node *n) {
   static const char *const states[] = { "not open", "up", "down", "waiting for the vhost-user peer",
                                         "lost" };
@@ -173,6 +182,7 @@ static void add_port(yyjson_mut_doc *doc, yyjson_mut_val *result, const struct r
                           now_mtu != 0 && now_mtu < n->lcores[0].mtu ? now_mtu : n->lcores[0].mtu);
   yyjson_mut_obj_add_bool(doc, o, "bpf", n->bpf_attached);
   add_local(doc, o, n);
+  add_mac(doc, o, p);
   if (state == RN_PORT_UP && n->lcores[0].stats.port.speed != 0)
     yyjson_mut_obj_add_uint(doc, o, "mbit_per_s", n->lcores[0].stats.port.speed);
   if (p->driver == RN_CONFIG_DRIVER_af_xdp)

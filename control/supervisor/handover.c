@@ -239,6 +239,7 @@ static void walk_dataplane(struct walk *w, struct rn_parent *p) {
     walk_needed_fd(at(w, "fd.start.%u", i), &p->dp_fds[i]);
   walk_fd(at(w, "fd.dataplane_apps"), &p->dp_apps);
   walk_fd(at(w, "fd.dataplane_keeper"), &p->dp_keeper);
+  walk_fd(at(w, "fd.dataplane_vhost"), &p->vhost.channel);
   p->parcel_count = (uint32_t)number(at(w, "parcel.count"), p->parcel_count, RN_PARENT_PARCEL_FDS);
   for (uint32_t i = 0; i < p->parcel_count; i++)
     walk_needed_fd(at(w, "fd.parcel.%u", i), &p->parcel_fds[i]);

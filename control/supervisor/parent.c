@@ -22,7 +22,7 @@ void rn_parent_init(struct rn_parent *p, const char *config_name) {
   p->config_name = config_name;
   p->channel = p->start_fd = p->config_fd = p->next.config_fd = p->next.http_fd = -1;
   p->signal_fd = p->admin_fd = p->apps_fd = p->http_fd = p->dp_apps = -1;
-  p->blocks_fd = p->blocks_reader_fd = p->orders_fd = p->dp_keeper = -1;
+  p->blocks_fd = p->blocks_reader_fd = p->orders_fd = p->dp_keeper = p->vhost.channel = -1;
   p->programs.rpcnetd.fd = p->programs.control.fd = -1;
   p->programs.dataplane.fd = p->programs.resolve.fd = p->programs.relay.fd = -1;
   p->programs.exporter.fd = -1;
@@ -197,11 +197,15 @@ static uint32_t fds_before_plugins(const struct rn_parent *p) {
   return p->dp_fd_count + (p->port.grant.has_xdp ? 4 : 2);
 }
 
+static bool connects_to_peer(const struct rn_config_port *port) {
+  return port->driver == RN_CONFIG_DRIVER_vhost_user && !rn_config_role_listens(port->role);
+}
+
 /* Starts the data plane with the descriptors of START and, after them, its end of a new channel,
  * the block list, the XDP program's maps, the plugins, its end of a new p->dp_keeper, and the
- * port's sockets or else the relay's memory and doorbell. p->dp_apps is the other end of that
- * channel. Each data plane has its own channel, so that messages that were on their way to the
- * previous one are gone. */
+ * port's sockets, or the relay's memory and doorbell, or its end of p->vhost. p->dp_apps is the
+ * other end of the first channel. Each data plane has its own channels, so that messages that were
+ * on their way to the previous one are gone. */
 static int spawn_dataplane(struct rn_parent *p, struct rn_sys_spawn *s, pid_t *pid, int *pidfd) {
   int fds[7 + RN_TOPO_LCORES_MAX + RN_CONFIG_PLUGINS_MAX + RN_UDP_SOCKETS_MAX], pair[2], keeper[2];
   if (rn_sys_channel(keeper) != RN_OK)
@@ -228,7 +232,14 @@ static int spawn_dataplane(struct rn_parent *p, struct rn_sys_spawn *s, pid_t *p
     fds[s->fd_count++] = p->relay.memory_fd;
     fds[s->fd_count++] = p->relay.bell_fd;
   }
-  int err = rn_sys_spawn(s, pid, pidfd);
+  int vhost_fd = -1;
+  int err = connects_to_peer(&p->cfg.port) ? rn_parent_vhost_open(&p->vhost, &vhost_fd) : RN_OK;
+  if (vhost_fd >= 0)
+    fds[s->fd_count++] = vhost_fd;
+  if (err == RN_OK)
+    err = rn_sys_spawn(s, pid, pidfd);
+  if (vhost_fd >= 0)
+    close(vhost_fd);
   close(keeper[0]);
   close(pair[0]);
   p->dp_apps = pair[1];
@@ -284,6 +295,9 @@ int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
   } else if (reach != RN_RELAY_NOWHERE) {
     snprintf(sockets, sizeof(sockets), "--relay=%u:%u", keeper_fd + 1, reach);
     argv[argc++] = sockets;
+  } else if (connects_to_peer(&p->cfg.port)) {
+    snprintf(sockets, sizeof(sockets), "--vhost=%u", keeper_fd + 1);
+    argv[argc++] = sockets;
   }
   grant_words(&p->port.grant, members, argv + argc);
   /* The data plane opens its port with our privileges, and then gives them up itself (its
@@ -306,7 +320,7 @@ int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
     p->dp_file = rn_program_file_of(&p->programs.dataplane);
     /* Such a port may wait for its peer for ever. systemd would take that for a failed start. */
     if (p->cfg.port.driver == RN_CONFIG_DRIVER_vhost_user && !p->ready_once &&
-        p->cfg.port.role == RN_CONFIG_ROLE_FRONTEND)
+        rn_config_role_is_frontend(p->cfg.port.role))
       rn_sys_notify("READY=1\nSTATUS=waiting for the vhost-user peer");
   } else {
     rn_error("cannot start %s: %s", s.path, strerror(errno));
@@ -594,6 +608,7 @@ static int timeout_ms(const struct rn_parent *p, uint64_t now_ns) {
     wants_control(p, now_ns) ? p->control.start_from_ns : 0,
     p->start_wanted ? p->dataplane.start_from_ns + 1 : 0,
     p->upgrade.until_ns,
+    p->vhost.next_ns > now_ns ? p->vhost.next_ns : 0,
     p->relay.child.start_from_ns > now_ns ? p->relay.child.start_from_ns : 0,
     p->ready_once && rn_parent_gateway_is_missing(&p->gateway) ? p->gateway.child.start_from_ns : 0,
     looks_at_files(p) ? p->certs.look_ns + 1 : 0,
@@ -611,14 +626,19 @@ int rn_parent_run(struct rn_parent *p) {
   reap(p); /* the rpcnetd before an upgrade may have taken a SIGCHLD with it */
   on_time(p, rn_sys_now_ns());
   while (!p->stopping || rn_child_running(&p->control) || rn_child_running(&p->dataplane)) {
-    struct pollfd fds[2 + RN_RELAY_SOCKETS_MAX] = { { .fd = p->signal_fd, .events = POLLIN },
-                                                    { .fd = p->channel, .events = POLLIN } };
     const uint64_t now_ns = rn_sys_now_ns();
-    const size_t count = 2 + rn_parent_relay_watch(p, now_ns, fds + 2);
+    struct pollfd fds[3 + RN_RELAY_SOCKETS_MAX] = {
+      { .fd = p->signal_fd, .events = POLLIN },
+      { .fd = p->channel, .events = POLLIN },
+      { .fd = now_ns >= p->vhost.next_ns ? p->vhost.channel : -1, .events = POLLIN },
+    };
+    const size_t count = 3 + rn_parent_relay_watch(p, now_ns, fds + 3);
     int n = poll(fds, count, timeout_ms(p, now_ns));
     if (n < 0 && errno != EINTR)
       return 1;
-    for (size_t i = 2; i < count; i++) {
+    if (fds[2].revents != 0)
+      rn_parent_vhost_serve(&p->vhost, p->cfg.port.socket, p->users.dataplane, rn_sys_now_ns());
+    for (size_t i = 3; i < count; i++) {
       if (fds[i].revents != 0)
         rn_parent_relay_start(p, rn_sys_now_ns());
     }

@@ -1,5 +1,5 @@
 /* control/supervisor/parent.h: rpcnetd's own state. One thread, one poll loop; takes no input but
- * signals, its children's ends, and the requests of control/shared/parent_msg.h. */
+ * signals, its children's ends, and the requests of control/shared/parent_msg.h and parent_vhost.h. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -11,6 +11,7 @@
 #include "control/shared/parent_msg.h"
 #include "control/supervisor/parent_gateway.h"
 #include "control/supervisor/parent_relay.h"
+#include "control/supervisor/parent_vhost.h"
 #include "control/supervisor/plugin_files.h"
 #include "control/supervisor/port_attach.h"
 #include "control/supervisor/program.h"
@@ -66,6 +67,7 @@ struct rn_parent {
   struct rn_child dataplane;
   struct rn_parent_relay relay;
   struct rn_parent_gateway gateway;
+  struct rn_parent_vhost vhost;
   struct rn_child resolve;  /* runs only while control wants it */
   struct rn_child exporter; /* the same */
   int channel;              /* -1: control is not running */

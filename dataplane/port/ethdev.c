@@ -27,16 +27,18 @@ static int ethdev_refuse(char *why, size_t why_bytes, const char *name, const ch
 int rn_ethdev_probe(const struct rn_port_config *cfg, struct rn_port_info *out, char *why,
                     size_t why_bytes) {
   const struct rn_config_port *profile = cfg->profile;
-  const struct rn_addr *a = &profile->addresses[0].addr;
-  const uint8_t *end = a->ip + (a->family == 4 ? 4 : 16);
   uint16_t mtu = profile->mtu != 0 ? (uint16_t)profile->mtu : MTU_DEFAULT;
   if (profile->addresses_count == 0) {
     snprintf(why, why_bytes, "the port has no address");
     return RN_ERR_SYS;
   }
-  *out = (struct rn_port_info){ .mtu = mtu,
-                                .mac = { 2, a->family, end[-4], end[-3], end[-2], end[-1] },
-                                .frame_bytes = rn_config_frame_bytes(mtu) };
+  struct rn_port_info info = { .mtu = mtu, .frame_bytes = rn_config_frame_bytes(mtu) };
+  const char *wrong = rn_config_port_mac(profile, info.mac);
+  if (wrong != NULL) {
+    snprintf(why, why_bytes, "port.mac: %s", wrong);
+    return RN_ERR_SYS;
+  }
+  *out = info;
   return RN_OK;
 }
 
@@ -77,6 +79,10 @@ void rn_ethdev_name(uint16_t ethdev, char *out, size_t out_bytes) {
            rte_eth_dev_info_get(ethdev, &info) == 0 ? rte_dev_name(info.device) : "device");
 }
 
+static uint16_t rx_queues(const struct rn_port_config *cfg) {
+  return (uint16_t)(cfg->queues + cfg->more_rx_queues);
+}
+
 static int queues(struct rn_port *p, const struct rn_port_config *cfg, bool interrupts) {
   struct rte_eth_conf conf = { .rxmode = { .mq_mode = RTE_ETH_MQ_RX_NONE, .mtu = p->info.mtu } };
   const struct rn_nic_model *model = rn_nic_model_of(p->ethdev);
@@ -102,7 +108,7 @@ static int queues(struct rn_port *p, const struct rn_port_config *cfg, bool inte
   if (cfg->profile->vlan != 0 && cfg->profile->driver == RN_CONFIG_DRIVER_nic)
     conf.rxmode.offloads |= info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
   rn_ethdev_spread(p, cfg->queues, &conf);
-  err = rte_eth_dev_configure(p->ethdev, cfg->queues, cfg->queues, &conf);
+  err = rte_eth_dev_configure(p->ethdev, rx_queues(cfg), cfg->queues, &conf);
   if (err == 0 && model->needs_set_mtu)
     err = rte_eth_dev_set_mtu(p->ethdev, p->info.mtu);
   /* Otherwise one full queue fills the card's own buffer, and stalls all queues. */
@@ -111,10 +117,11 @@ static int queues(struct rn_port *p, const struct rn_port_config *cfg, bool inte
   uint16_t rx_descs = cfg->rx_descs, tx_descs = cfg->tx_descs;
   if (err == 0)
     err = rte_eth_dev_adjust_nb_rx_tx_desc(p->ethdev, &rx_descs, &tx_descs);
-  for (uint16_t i = 0; i < cfg->queues && err == 0; i++) {
-    const unsigned int node = (unsigned int)p->pools[i]->socket_id; /* the lcore's NUMA node */
-    err = rte_eth_rx_queue_setup(p->ethdev, i, rx_descs, node, &rx, p->pools[i]);
-    if (err == 0)
+  for (uint16_t i = 0; i < rx_queues(cfg) && err == 0; i++) {
+    struct rte_mempool *pool = p->pools[i % cfg->queues];
+    const unsigned int node = (unsigned int)pool->socket_id; /* the lcore's NUMA node */
+    err = rte_eth_rx_queue_setup(p->ethdev, i, rx_descs, node, &rx, pool);
+    if (err == 0 && i < cfg->queues)
       err = rte_eth_tx_queue_setup(p->ethdev, i, tx_descs, node, NULL);
   }
   return err;
@@ -122,7 +129,7 @@ static int queues(struct rn_port *p, const struct rn_port_config *cfg, bool inte
 
 /* Makes our own epoll descriptor for each queue. DPDK's descriptors differ by device, and some of
  * them stay readable for ever. */
-static int descriptors(struct rn_port *p) {
+static int descriptors(struct rn_port *p, const struct rn_port_config *cfg) {
   int err = 0;
   for (uint16_t i = 0; i < p->queues && err == 0; i++) {
     p->fds[i] = epoll_create1(EPOLL_CLOEXEC);
@@ -130,6 +137,8 @@ static int descriptors(struct rn_port *p) {
               ? -errno /* to DPDK, -1 is a descriptor of the calling thread */
               : rte_eth_dev_rx_intr_ctl_q(p->ethdev, i, p->fds[i], RTE_INTR_EVENT_ADD, NULL);
   }
+  for (uint16_t i = p->queues; i < rx_queues(cfg) && err == 0; i++)
+    err = rte_eth_dev_rx_intr_ctl_q(p->ethdev, i, p->fds[i % p->queues], RTE_INTR_EVENT_ADD, NULL);
   return err;
 }
 
@@ -171,7 +180,7 @@ static int start_queues(struct rn_port *p, const struct rn_port_config *cfg, boo
   if (err != 0 || !interrupts)
     return err;
   *what = "its queues have no interrupts";
-  err = descriptors(p);
+  err = descriptors(p, cfg);
   return err == 0 && p->driver->may_poll && shares_interrupts(p) ? -ENOTSUP : err;
 }
 

@@ -2,9 +2,8 @@
 #pragma once
 #include "dataplane/port/port.h"
 
-/* For a driver whose device is not the kernel's. The MTU is port.mtu or 1500. The MAC address
- * follows from the port's first address: it is the same after each start, and differs from the
- * neighbours'. RN_OK, or RN_ERR_SYS with why: the port has no address. */
+/* For a driver whose device is not the kernel's. The MTU is port.mtu or 1500. The MAC address is
+ * rn_config_port_mac. RN_OK, or RN_ERR_SYS with why: the port has no address, or a wrong one. */
 int rn_ethdev_probe(const struct rn_port_config *cfg, struct rn_port_info *out, char *why,
                     size_t why_bytes);
 /* Opens the device name (such as "net_null0", or a PCI address) with these arguments and sets

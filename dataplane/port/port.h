@@ -33,7 +33,9 @@ struct rn_port_config {
   /* These ports are so few that a hash may leave a queue without one. The driver should give each
    * queue one of them for every peer, if it can. */
   bool deals_ports;
-  uint16_t queues;   /* receive and transmit pairs, one per lcore: 1..RN_TOPO_LCORES_MAX */
+  uint16_t queues; /* receive and transmit pairs, one per lcore: 1..RN_TOPO_LCORES_MAX */
+  /* For rn_ethdev_start: further receive queues. Queue i signals to lcore i % queues. */
+  uint16_t more_rx_queues;
   uint16_t rx_descs; /* per queue */
   uint16_t tx_descs;
   uint32_t mbufs;       /* packet buffers, per queue */

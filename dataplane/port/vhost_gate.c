@@ -46,6 +46,7 @@ enum {
   GET_VRING_BASE = 11,
   SET_VRING_KICK = 12,
   SET_VRING_CALL = 13,
+  SET_VRING_ENABLE = 18,
 };
 
 /* The requests that pass, and the minimum length of each. */
@@ -68,11 +69,11 @@ static const struct request {
   [15] = { true, NO_RING, 0 },        /* GET_PROTOCOL_FEATURES */
   [16] = { true, NO_RING, 8 },        /* SET_PROTOCOL_FEATURES */
   [17] = { true, NO_RING, 0 },        /* GET_QUEUE_NUM */
-  [18] = { true, RING_IN_STATE, 8 },  /* SET_VRING_ENABLE */
-  [19] = { true, NO_RING, 8 },        /* SEND_RARP */
-  [20] = { true, NO_RING, 8 },        /* NET_SET_MTU */
-  [39] = { true, NO_RING, 8 },        /* SET_STATUS */
-  [40] = { true, NO_RING, 0 },        /* GET_STATUS */
+  [SET_VRING_ENABLE] = { true, RING_IN_STATE, 8 },
+  [19] = { true, NO_RING, 8 }, /* SEND_RARP */
+  [20] = { true, NO_RING, 8 }, /* NET_SET_MTU */
+  [39] = { true, NO_RING, 8 }, /* SET_STATUS */
+  [40] = { true, NO_RING, 0 }, /* GET_STATUS */
 };
 
 struct region {
@@ -104,11 +105,13 @@ struct ring {
 /* What the peer said since it connected. One thread of DPDK reads all messages. */
 static struct gate {
   const char *path;
-  bool limited; /* the features that DPDK offers are limited */
+  bool connected;
+  int vid; /* DPDK's number of that connection */
   uint64_t features;
   uint32_t region_count;
   struct region regions[REGIONS];
   struct ring rings[RINGS];
+  bool enabled[RINGS]; /* DPDK keeps this while a ring is stopped */
   void (*on_peer)(bool is_there);
 } gate;
 
@@ -211,7 +214,11 @@ static const char *take_ring(const struct message *m, uint64_t idx) {
     *q = (struct ring){ 0 };
     return NULL;
   case SET_VRING_KICK:
+    gate.enabled[idx] |= (gate.features & 1ull << VHOST_USER_F_PROTOCOL_FEATURES) == 0;
     return start_ring(q);
+  case SET_VRING_ENABLE:
+    gate.enabled[idx] = m->state.num != 0;
+    return NULL;
   default:
     return NULL;
   }
@@ -219,6 +226,13 @@ static const char *take_ring(const struct message *m, uint64_t idx) {
 
 bool rn_vhost_gate_peer_makes_sums(void) {
   return (gate.features & 1ull << VIRTIO_NET_F_GUEST_CSUM) != 0;
+}
+
+uint16_t rn_vhost_gate_pairs(void) {
+  uint16_t count = 0;
+  while (count < RINGS && gate.rings[count].runs && gate.enabled[count])
+    count++;
+  return count / 2;
 }
 
 /* QEMU sends the features again for each pair of rings. */
@@ -340,13 +354,14 @@ int rn_vhost_gate_pass(int vid, int socket) __asm__("__wrap_vhost_user_msg_handl
 int vhost_gate_dpdk(int vid, int socket) __asm__("__real_vhost_user_msg_handler");
 
 int rn_vhost_gate_pass(int vid, int socket) {
-  if (!gate.limited) {
+  if (!gate.connected) {
     (void)rte_vhost_driver_disable_features(gate.path, FEATURES_OFF);
     (void)rte_vhost_driver_set_protocol_features(gate.path, PROTOCOL_FEATURES);
-    gate.limited = true;
+    gate.connected = true;
+    gate.vid = vid;
   }
   atomic_fetch_add(&crossings, 1);
-  const char *why = look(socket);
+  const char *why = vid == gate.vid ? look(socket) : "another peer is connected already";
   if (why != NULL) {
     say_refused(why);
     pause_ms(REFUSED_MS);
@@ -354,8 +369,9 @@ int rn_vhost_gate_pass(int vid, int socket) {
   const int err = why == NULL ? vhost_gate_dpdk(vid, socket) : -1;
   if (err >= 0)
     gate.on_peer(true);
-  if (err < 0) { /* the next message is of another connection */
+  else
     drop_unread(socket);
+  if (err < 0 && vid == gate.vid) { /* the next message is of another connection */
     gate.on_peer(false);
     rn_vhost_gate_open(gate.path, gate.on_peer);
   }

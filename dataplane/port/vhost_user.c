@@ -1,19 +1,21 @@
 /* dataplane/port/vhost_user.c: memory shared with a virtual switch, a virtual machine or another
  * node.
  *
- *   backend    DPDK's net_vhost: connects to the socket, and again within a second when the peer
- *              was gone. Maps the peer's packet memory
- *   frontend   DPDK's net_virtio_user: listens at the socket. The peer maps our packet memory, and
- *              can read and write all of it
+ *   backend    DPDK's net_vhost: maps the peer's packet memory
+ *   frontend   DPDK's net_virtio_user: the peer maps our packet memory, and can read and write all
+ *              of it
  *
- * Each of them could also take the other role at the socket. But then the death of one side would
- * end the link for good.
+ * Either may listen at the socket, or connect to it (vhost/connect.h). DPDK takes a peer that comes
+ * back, except in a frontend that connects. That port is lost with its peer, and the next data
+ * plane connects anew.
  *
  * A peer may write anything to the memory that it shares. vhost_gate.c refuses messages that DPDK
  * should not see. In some cases DPDK waits or loops for ever, or a ring stays damaged after its
  * peer is gone. Then the process ends, and rpcnetd starts it again. */
 #define ALLOW_EXPERIMENTAL_API /* rte_eth_get_monitor_addr */
 #include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -33,7 +35,10 @@
 
 #include "dataplane/port/drivers.h"
 #include "dataplane/port/ethdev.h"
+#include "dataplane/port/vhost/connect.h"
+#include "dataplane/port/vhost/queues.h"
 #include "dataplane/port/vhost_gate.h"
+#include "sys/clock.h"
 #include "sys/event.h"
 #include "sys/log.h"
 
@@ -50,7 +55,19 @@ static void pause_ns(long ns) {
   (void)nanosleep(&ts, NULL);
 }
 
-/* ---- the frontend's socket ---- */
+/* ---- the socket ---- */
+
+static int cannot_listen(const char *path, char *why, size_t why_bytes) {
+  snprintf(why, why_bytes, "port.socket: %s cannot be made: is its directory there, and writable?",
+           path);
+  return RN_ERR_SYS;
+}
+
+static bool may_make(const char *path) {
+  char copy[sizeof(((struct rn_config_port *)0)->socket)];
+  snprintf(copy, sizeof(copy), "%s", path);
+  return faccessat(AT_FDCWD, dirname(copy), W_OK | X_OK, AT_EACCESS) == 0;
+}
 
 /* Removes the socket file that a killed process left. First it finds out whether a process listens
  * there, by connecting a datagram socket. This always fails, and the listener does not notice:
@@ -60,7 +77,7 @@ static int clear_path(const char *path, char *why, size_t why_bytes) {
   struct stat st;
   if (lstat(path, &st) != 0) {
     if (errno == ENOENT)
-      return RN_OK;
+      return may_make(path) ? RN_OK : cannot_listen(path, why, why_bytes);
     snprintf(why, why_bytes, "port.socket: %s: %s", path, strerror(errno));
     return RN_ERR_SYS;
   }
@@ -79,7 +96,7 @@ static int clear_path(const char *path, char *why, size_t why_bytes) {
   return RN_ERR_SYS;
 }
 
-/* DPDK makes the device only when a peer has connected, and waits for the peer in accept(). So a
+/* DPDK makes a frontend only when a peer has connected, and waits for the peer until then. So a
  * separate thread makes the device. If no peer comes, the thread lasts as long as the process, so
  * its data is static. */
 static struct making {
@@ -114,10 +131,11 @@ static int await(const struct rn_port_config *cfg) {
 static int make_frontend(struct rn_port *p, const struct rn_port_config *cfg, char *why,
                          size_t why_bytes) {
   const char *path = cfg->profile->socket;
+  const bool listens = rn_config_role_listens(cfg->profile->role);
   struct stat st;
   for (;;) {
     pthread_t thread;
-    int err = clear_path(path, why, why_bytes);
+    int err = listens ? clear_path(path, why, why_bytes) : RN_OK;
     if (err != RN_OK)
       return err;
     atomic_store(&making.done, false);
@@ -137,11 +155,8 @@ static int make_frontend(struct rn_port *p, const struct rn_port_config *cfg, ch
     p->ethdev = making.port.ethdev;
     if (making.err == RN_OK)
       return RN_OK;
-    if (lstat(path, &st) != 0) {
-      snprintf(why, why_bytes,
-               "port.socket: %s cannot be made: is its directory there, and writable?", path);
-      return RN_ERR_SYS;
-    }
+    if (listens && lstat(path, &st) != 0)
+      return cannot_listen(path, why, why_bytes);
     rn_warn("port %s: the peer broke off while it connected (%s)", path, making.why);
     pause_ns(AGAIN_NS);
   }
@@ -180,10 +195,21 @@ static _Atomic bool has_peer = true;
  * with fewer features. */
 static struct rn_port *backend;
 
+/* A backend's descriptors by which the lcores are woken. One for each queue. */
+static int wakes[RN_TOPO_LCORES_MAX];
+static _Atomic uint16_t wake_count;
+
+static void wake_lcores(void) {
+  for (uint16_t i = 0; i < wake_count; i++)
+    rn_sys_event_ring(wakes[i]);
+}
+
 /* See rn_vhost_gate_open. */
 static void on_peer(bool is_there) {
   backend->makes_sums = is_there && rn_vhost_gate_peer_makes_sums();
   atomic_store(&has_peer, is_there);
+  if (rn_vhost_queues_set_pairs(is_there ? rn_vhost_gate_pairs() : 0))
+    wake_lcores();
   atomic_thread_fence(memory_order_seq_cst); /* pairs with arm: one of the two sees the other */
   for (size_t i = 0; i < RN_TOPO_LCORES_MAX && !is_there; i++) {
     const uint32_t n = atomic_load(&held[i].crossings);
@@ -194,16 +220,11 @@ static void on_peer(bool is_there) {
 
 /* ---- a peer that comes back ---- */
 
-/* A backend's descriptors by which the lcores are woken. One for each queue. */
-static int wakes[RN_TOPO_LCORES_MAX];
-
 /* DPDK's thread calls this when a peer connects or enables its rings. Signals from the peer are off
  * then. So an lcore that sleeps has to wake up, look for frames, and switch the signals on. */
 static int on_change(uint16_t ethdev, enum rte_eth_event_type type, void *port, void *unused) {
-  const struct rn_port *p = port;
-  (void)ethdev, (void)type, (void)unused;
-  for (uint16_t i = 0; i < p->queues; i++)
-    rn_sys_event_ring(wakes[i]);
+  (void)ethdev, (void)type, (void)port, (void)unused;
+  wake_lcores();
   return 0;
 }
 
@@ -214,6 +235,7 @@ static int hear_changes(struct rn_port *p) {
     if (rn_sys_event(&wakes[i]) != RN_OK || epoll_ctl(p->fds[i], EPOLL_CTL_ADD, wakes[i], &ev) != 0)
       return RN_ERR_SYS;
   }
+  wake_count = p->queues;
   return rte_eth_dev_callback_register(p->ethdev, RTE_ETH_EVENT_INTR_LSC, on_change, p) == 0 &&
                  rte_eth_dev_callback_register(p->ethdev, RTE_ETH_EVENT_QUEUE_STATE, on_change,
                                                p) == 0
@@ -262,7 +284,7 @@ static int begin_watch(const struct rn_config_port *profile, char *why, size_t w
   static bool begun;
   pthread_t thread;
   snprintf(place, sizeof(place), "%s", profile->socket);
-  keeps_rings = profile->role == RN_CONFIG_ROLE_FRONTEND;
+  keeps_rings = rn_config_role_is_frontend(profile->role);
   signal(SIGPIPE, SIG_IGN); /* DPDK writes to a peer that is gone */
   signal(SIGBUS, on_bus_error);
   if (!begun && pthread_create(&thread, NULL, watch, NULL) != 0) {
@@ -279,41 +301,78 @@ static int probe(const struct rn_port_config *cfg, struct rn_port_info *out, cha
                  size_t why_bytes) {
   const int err = rn_ethdev_probe(cfg, out, why, why_bytes);
   if (err == RN_OK)
-    out->copies = cfg->profile->role == RN_CONFIG_ROLE_BACKEND;
+    out->copies = !rn_config_role_is_frontend(cfg->profile->role);
   return err;
+}
+
+static unsigned int made; /* devices: a name is never used twice */
+
+/* From this time on, the port is lost without its peer; 0: never. Not at once, because rpcnetd
+ * gives up if the first data plane ends before the node is ready. */
+static uint64_t needs_peer_from_ns;
+
+static int open_frontend(struct rn_port *p, const struct rn_port_config *cfg, char *why,
+                         size_t why_bytes) {
+  const bool listens = rn_config_role_listens(cfg->profile->role);
+  const uint16_t ring_size = (uint16_t)RTE_MAX(cfg->rx_descs, cfg->tx_descs);
+  const uint8_t *mac = p->info.mac;
+  struct rte_eth_dev_info info;
+  snprintf(making.name, sizeof(making.name), "net_virtio_user%u", made++);
+  snprintf(making.args, sizeof(making.args),
+           "path=%s,server=%d,queues=%u,queue_size=%u,mac=%02x:%02x:%02x:%02x:%02x:%02x",
+           listens ? place : RN_VHOST_AWAITED_PATH, listens, cfg->queues, ring_size, mac[0], mac[1],
+           mac[2], mac[3], mac[4], mac[5]);
+  int err = make_frontend(p, cfg, why, why_bytes);
+  if (err != RN_OK)
+    return err;
+  if (rte_eth_dev_info_get(p->ethdev, &info) == 0 && info.max_rx_queues < cfg->queues) {
+    snprintf(why, why_bytes, "the peer at %s supports %u queue pair(s), but there are %u lcores",
+             place, info.max_rx_queues, cfg->queues);
+    rn_ethdev_remove(p->ethdev);
+    return RN_ERR_SYS;
+  }
+  err = rn_ethdev_start(p, cfg, why, why_bytes);
+  if (err == RN_OK)
+    rn_vhost_queues_find_rings(p, ring_size);
+  needs_peer_from_ns = listens ? 0 : rn_sys_now_ns() + 2 * RN_NS_PER_S;
+  return err;
+}
+
+/* The peer chooses the number of queues, so the device has as many as the gate allows. */
+static int open_backend(struct rn_port *p, const struct rn_port_config *cfg, char *why,
+                        size_t why_bytes) {
+  const bool listens = rn_config_role_listens(cfg->profile->role);
+  struct rn_port_config all = *cfg;
+  char name[32], args[256];
+  all.more_rx_queues = (uint16_t)(RN_TOPO_LCORES_MAX - cfg->queues);
+  snprintf(name, sizeof(name), "net_vhost%u", made++);
+  snprintf(args, sizeof(args), "iface=%s,client=%d,queues=%u", place, !listens, RN_TOPO_LCORES_MAX);
+  backend = p;
+  rn_vhost_gate_open(place, on_peer);
+  if ((listens && clear_path(place, why, why_bytes) != RN_OK) ||
+      rn_ethdev_make(p, name, args, why, why_bytes) != RN_OK)
+    return RN_ERR_SYS;
+  const mode_t mask = umask(0); /* as for a frontend */
+  const int err = rn_ethdev_start(p, &all, why, why_bytes);
+  umask(mask);
+  if (err != RN_OK)
+    return err;
+  if (hear_changes(p) == RN_OK)
+    return RN_OK;
+  snprintf(why, why_bytes, "no descriptors left: %s", strerror(errno));
+  rn_ethdev_close(p);
+  return RN_ERR_SYS;
 }
 
 static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *why,
                      size_t why_bytes) {
-  const struct rn_config_port *profile = cfg->profile;
-  const uint8_t *mac = p->info.mac;
-  static unsigned int made;
-  int err = begin_watch(profile, why, why_bytes);
+  const enum rn_config_role role = cfg->profile->role;
+  int err = begin_watch(cfg->profile, why, why_bytes);
   if (err != RN_OK)
     return err;
-  if (profile->role == RN_CONFIG_ROLE_FRONTEND) {
-    snprintf(making.name, sizeof(making.name), "net_virtio_user%u", made++);
-    snprintf(making.args, sizeof(making.args),
-             "path=%s,server=1,queues=%u,queue_size=%u,mac=%02x:%02x:%02x:%02x:%02x:%02x",
-             profile->socket, cfg->queues,
-             cfg->rx_descs > cfg->tx_descs ? cfg->rx_descs : cfg->tx_descs, mac[0], mac[1], mac[2],
-             mac[3], mac[4], mac[5]);
-    err = make_frontend(p, cfg, why, why_bytes);
-  } else {
-    char name[32], args[256];
-    snprintf(name, sizeof(name), "net_vhost%u", made++);
-    snprintf(args, sizeof(args), "iface=%s,client=1,queues=%u", profile->socket, cfg->queues);
-    backend = p;
-    rn_vhost_gate_open(place, on_peer);
-    err = rn_ethdev_make(p, name, args, why, why_bytes);
-  }
-  if (err == RN_OK)
-    err = rn_ethdev_start(p, cfg, why, why_bytes);
-  if (err == RN_OK && profile->role == RN_CONFIG_ROLE_BACKEND && hear_changes(p) != RN_OK) {
-    snprintf(why, why_bytes, "no descriptors left: %s", strerror(errno));
-    rn_ethdev_close(p);
-    return RN_ERR_SYS;
-  }
+  if (!rn_config_role_listens(role))
+    rn_vhost_connect_open(place, cfg->grant.vhost_fd);
+  err = (rn_config_role_is_frontend(role) ? open_frontend : open_backend)(p, cfg, why, why_bytes);
   /* DPDK would log several times that the peer is gone. The port's state is logged instead,
    * once. */
   (void)rte_log_set_level_pattern("pmd.net.virtio.driver", RTE_LOG_CRIT);
@@ -322,7 +381,7 @@ static int open_port(struct rn_port *p, const struct rn_port_config *cfg, char *
 
 static uint16_t rx_burst(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n) {
   cross(queue);
-  n = rn_ethdev_rx(p, queue, m, n);
+  n = rn_vhost_queues_rx(p, queue, m, n);
   cross(queue);
   held[queue].taken += n;
   return n;
@@ -330,7 +389,7 @@ static uint16_t rx_burst(struct rn_port *p, uint16_t queue, struct rte_mbuf **m,
 
 static uint16_t tx_burst(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n) {
   cross(queue);
-  n = rn_ethdev_tx(p, queue, m, n);
+  n = rn_vhost_queues_tx(p, queue, m, n);
   cross(queue);
   return n;
 }
@@ -339,7 +398,7 @@ static void arm(struct rn_port *p, uint16_t queue, bool on) {
   cross(queue);
   atomic_thread_fence(memory_order_seq_cst);
   if (atomic_load_explicit(&has_peer, memory_order_relaxed))
-    rn_ethdev_arm(p, queue, on);
+    rn_vhost_queues_arm(p, queue, on);
   cross(queue);
 }
 
@@ -357,24 +416,27 @@ static uint64_t missed(struct rn_port *p, uint16_t queue) {
 }
 
 static enum rn_port_state state(struct rn_port *p) {
-  return rn_ethdev_state(p) == RN_PORT_UP ? RN_PORT_UP : RN_PORT_WAITING;
+  if (rn_ethdev_state(p) == RN_PORT_UP)
+    return RN_PORT_UP;
+  return needs_peer_from_ns != 0 && rn_sys_now_ns() >= needs_peer_from_ns ? RN_PORT_LOST
+                                                                          : RN_PORT_WAITING;
 }
 
 static const struct rn_sys_call calls[] = {
   /* backend: a thread connects again when the peer was gone */
-  RN_SYS_CALL_IF(socket, 0, AF_UNIX, "connects again, to nothing but files"),
-  RN_SYS_CALL(connect, "the same"),
+  RN_SYS_CALL_IF(socket, 0, AF_UNIX, "DPDK wants to connect again"),
+  RN_SYS_CALL(dup3, "the same: the socket that rpcnetd has connected takes its place"),
   RN_SYS_CALL(clock_nanosleep, "the same, once a second"),
   RN_SYS_CALL(fcntl, "the same: the socket then blocks"),
   RN_SYS_CALL(fstat, "page size of the peer's memory"),
   RN_SYS_CALL(shutdown, "a peer that was refused cannot send more"),
   RN_SYS_CALL(get_mempolicy, "NUMA node of the peer's memory"),
   /* frontend: the interrupt thread takes a peer that comes back */
-  RN_SYS_CALL(accept, "a peer comes back"),
   RN_SYS_CALL(recvfrom, "answers of the peer, and that it is gone"),
   RN_SYS_CALL_OLD(epoll_create, epoll_create1, "waits for another descriptor from then on"),
   RN_SYS_CALL(timerfd_settime, "the same, by an alarm of EAL"),
   /* both */
+  RN_SYS_CALL(accept, "a peer comes back"),
   RN_SYS_CALL(epoll_ctl, "waits for the new peer's messages"),
   RN_SYS_CALL(sendmsg, "tells the peer about memory and queues"),
 };
@@ -389,6 +451,7 @@ const struct rn_port_driver rn_port_vhost_user = {
   .missed = missed,
   .arm = arm,
   .state = state,
+  .stats = rn_vhost_queues_tidy,
   .close = rn_ethdev_close,
   .calls = RN_SYS_CALLS(calls),
 };

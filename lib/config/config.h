@@ -62,8 +62,19 @@ enum rn_config_driver {
 /* Whether a driver uses a network interface of the kernel. */
 bool rn_config_driver_has_interface(enum rn_config_driver driver);
 
-/* Which side of a vhost-user socket a port is. */
-enum rn_config_role { RN_CONFIG_ROLE_BACKEND, RN_CONFIG_ROLE_FRONTEND };
+/* Which side of a vhost-user socket a port is, and whether it listens there. */
+enum rn_config_role {
+  RN_CONFIG_ROLE_BACKEND,
+  RN_CONFIG_ROLE_FRONTEND,
+  RN_CONFIG_ROLE_BACKEND_SERVER,
+  RN_CONFIG_ROLE_FRONTEND_CLIENT
+};
+static inline bool rn_config_role_is_frontend(enum rn_config_role role) {
+  return role == RN_CONFIG_ROLE_FRONTEND || role == RN_CONFIG_ROLE_FRONTEND_CLIENT;
+}
+static inline bool rn_config_role_listens(enum rn_config_role role) {
+  return role == RN_CONFIG_ROLE_FRONTEND || role == RN_CONFIG_ROLE_BACKEND_SERVER;
+}
 
 /* Which side answers ARP, NDP and ICMP: the kernel (shared), or the data plane (owned). */
 enum rn_config_mode { RN_CONFIG_MODE_SHARED, RN_CONFIG_MODE_OWNED };
@@ -180,6 +191,12 @@ int rn_config_port_parse(const char *text, struct rn_config_port *out);
 int rn_config_of_port(const char *text, struct rn_config *out);
 /* Whether the port is a PCI card that DPDK drives. False for net_tap, which stands in for one. */
 bool rn_config_port_is_card(const struct rn_config_port *p);
+
+/* Whether the port's device has no MAC address of its own, so that the node chooses one. */
+bool rn_config_port_chooses_mac(const struct rn_config_port *p);
+/* That address: port.mac, or else one that follows from the port's first IP address. Returns NULL,
+ * or what is wrong with port.mac as static text; out is undefined then. */
+const char *rn_config_port_mac(const struct rn_config_port *p, uint8_t out[6]);
 
 /* How many devices the port has: the members of a bond, or else 1. */
 uint32_t rn_config_port_devices(const struct rn_config_port *p);

@@ -1,5 +1,6 @@
 /* lib/config/port.c: the section port, and the memory that a port needs. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "config/table.h"
@@ -143,6 +144,31 @@ int rn_config_of_port(const char *text, struct rn_config *out) {
 bool rn_config_port_is_card(const struct rn_config_port *p) {
   return p->driver == RN_CONFIG_DRIVER_nic &&
          strncmp(rn_config_port_device(p, 0), "net_tap", 7) != 0;
+}
+
+bool rn_config_port_chooses_mac(const struct rn_config_port *p) {
+  return p->driver == RN_CONFIG_DRIVER_vhost_user || p->driver == RN_CONFIG_DRIVER_dpdk;
+}
+
+const char *rn_config_port_mac(const struct rn_config_port *p, uint8_t out[6]) {
+  if (p->mac[0] == '\0') {
+    const struct rn_addr *a = &p->addresses[0].addr;
+    out[0] = 2; /* locally administered */
+    out[1] = a->family;
+    memcpy(out + 2, a->ip + (a->family == 4 ? 0 : 12), 4);
+    return NULL;
+  }
+  if (!rn_config_port_chooses_mac(p))
+    return "a key of port.driver vhost_user or dpdk; the others use their device's address";
+  for (size_t i = 0; i < 6; i++) {
+    const char *digits = p->mac + 3 * i;
+    if (strspn(digits, "0123456789abcdefABCDEF") != 2 || digits[2] != (i < 5 ? ':' : '\0'))
+      return "not a MAC address; allowed: six hexadecimal bytes, as in 52:54:00:12:34:56";
+    out[i] = (uint8_t)strtoul(digits, NULL, 16);
+  }
+  if ((out[0] & 1) != 0)
+    return "a multicast address; allowed: an address whose first byte is even";
+  return memcmp(out, (uint8_t[6]){ 0 }, 6) == 0 ? "all zero, which no switch accepts" : NULL;
 }
 
 /* The queues of each member hold buffers, also while it stands by. */

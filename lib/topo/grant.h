@@ -34,6 +34,7 @@ struct rn_port_grant {
   int udp_fd;
   uint32_t udp_groups;
   uint32_t udp_addrs;
+  int vhost_fd; /* the channel by which rpcnetd connects to port.socket; 0: none */
   /* A bond has these in place of pci and interface, in the order of port.members. */
   uint32_t member_count;
   struct rn_grant_member members[RN_GRANT_MEMBERS_MAX];

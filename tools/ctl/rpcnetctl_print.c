@@ -108,6 +108,8 @@ void rn_ctl_print_status(FILE *out, yyjson_val *r) {
     fprintf(out, ", %s", text(port, "xdp"));
   if (yyjson_obj_get(port, "mbit_per_s") != NULL)
     fprintf(out, ", %" PRIu64 " Mbit/s", print_number(port, "mbit_per_s"));
+  if (yyjson_obj_get(port, "mac") != NULL)
+    fprintf(out, ", MAC %s", text(port, "mac"));
   if (yyjson_obj_get(port, "vlan") != NULL)
     fprintf(out, ", VLAN %" PRIu64, print_number(port, "vlan"));
   print_bond(out, yyjson_obj_get(port, "bond"));

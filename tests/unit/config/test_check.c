@@ -204,6 +204,7 @@ static void a_port_is_one_word_on_a_command_line(void **state) {
   } cases[] = {
     { "af_packet:eth0", "eth0" },
     { "vhost_user:/run/a.sock", "frontend:/run/a.sock" }, /* frontend is the default role */
+    { "vhost_user:frontend_client:/a", "frontend_client:/a" },
     { "vhost_user:backend:/run/a:b", "backend:/run/a:b" },
     { "dpdk:net_memif0,role=server", "net_memif0,role=server" },
     { "nic:ens1f0+0000:3b:00.1,x=1", "ens1f0+0000:3b:00.1,x=1" },

@@ -55,6 +55,7 @@ static int setup(void **state) {
   p->dataplane.backoff_ns = RN_CHILD_PAUSE_LAST_NS;
   for (p->dp_fd_count = 0; p->dp_fd_count < 3;)
     p->dp_fds[p->dp_fd_count++] = any_fd();
+  p->vhost.channel = any_fd();
   p->gateway.child.pid = 4712;
   p->gateway.child.pidfd = any_fd();
   p->gateway.fds[0] = any_fd();

@@ -2,6 +2,7 @@
  * files, and writes the state file. This test plays control. */
 #include "rn_test.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -181,8 +182,35 @@ static void state_file_may_be_absent_and_has_to_be_a_file(void **state) {
   assert_int_equal(fd, -1);
 }
 
+/* The data plane asks for its vhost-user peer, whose socket is missing. */
+static void a_data_plane_that_names_a_path_or_reads_nothing_loses_its_channel(void **state) {
+  (void)state;
+  static const char path[] = "/proc/self/no.sock";
+  const struct rn_user same = { 0 };
+  struct rn_parent_vhost v = { .channel = -1 };
+  int end, result;
+  assert_int_equal(rn_parent_vhost_open(&v, &end), RN_OK);
+  assert_int_equal(write(end, "", 1), 1);
+  rn_parent_vhost_serve(&v, path, same, 1000);
+  assert_int_equal(read(end, &result, sizeof(result)), sizeof(result));
+  assert_int_equal(result, ENOENT);
+  assert_true(v.channel >= 0 && v.next_ns > 1000);
+  assert_int_equal(write(end, path, sizeof(path)), sizeof(path));
+  rn_parent_vhost_serve(&v, path, same, 0);
+  assert_int_equal(read(end, &result, sizeof(result)), 0);
+  close(end);
+  assert_int_equal(rn_parent_vhost_open(&v, &end), RN_OK);
+  for (int i = 0; i < 1000000 && v.channel >= 0; i++) {
+    assert_int_equal(write(end, "", 1), 1);
+    rn_parent_vhost_serve(&v, path, same, 0);
+  }
+  assert_int_equal(v.channel, -1);
+  close(end);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
+    cmocka_unit_test(a_data_plane_that_names_a_path_or_reads_nothing_loses_its_channel),
     cmocka_unit_test_setup_teardown(content_takes_the_place_of_the_file, setup, teardown),
     cmocka_unit_test_setup_teardown(link_is_replaced_and_not_followed, setup, teardown),
     cmocka_unit_test_setup_teardown(invalid_content_is_refused, setup, teardown),
