@@ -167,6 +167,8 @@ static int end(void **state) {
 #define FORWARDED    P99 "/status/methods/0/kind='forwarded'|"
 #define TRACE(ns)    "/traces/calls=[{'method':'get','total_ns':10,'stage_ns':{'handler':" ns "}}]|"
 #define CLIENT(text) "/connections/connections=[{'connection':'0.1.2','role':'server'," text "}]|"
+#define VHOST(role)  "/status/port={'driver':'vhost_user','device':'" role ":/s'}|"
+#define CONNS(a, b)  LCORE("0/connections=" #a "|") LCORE("1/connections=" #b)
 #define FULL         LCORE("0/busy_share=0.95|")
 #define QUEUED       "/status/calls/waiting=40|/status/methods/0/waiting=40|"
 #define REFUSED      "/status/calls/refused=1#|/status/methods/0/refused=1#|"
@@ -353,6 +355,12 @@ static const struct row {
   { "latency", UNKNOWN, "only 3 calls", L0("rpc/requests=#"), "" },
   { "throughput", FINE, "1000 calls/s*0.50 ms a call, 0.50 calls are", "", "" },
   { "throughput", SLOW, "95 %*only 5 %*UDP ports", FULL, "" },
+  { "throughput", SLOW, "95 %*tx-steering=hash", FULL VHOST("frontend"), "" },
+  { "throughput", NOTE, "1 has 64 of*tx-steering", VHOST("frontend") CONNS(1, 64), "" },
+  { "throughput", NOTE, "2 queues*mq=on", VHOST("backend") CONNS(64, 0), "" },
+  { "throughput", FINE, "", VHOST("frontend") CONNS(44, 20), "" },
+  { "throughput", FINE, "", VHOST("frontend") CONNS(4, 0), "" },
+  { "throughput", FINE, "", CONNS(64, 0), "" },
   { "throughput", SLOW, "more than 2 lcores", FULL LCORE("1/busy_share=0.8"), "" },
   { "throughput", SLOW, "link is 100 %", "/status/port/mbit_per_s=8|" L0("port/tx_bytes=#e6"), "" },
   { "throughput", NOTE, "\"limits\"", L0("quic/drop_conn_limit=#"), "" },

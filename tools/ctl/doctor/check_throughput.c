@@ -2,8 +2,11 @@
  * the clients do not ask for more, and that is no finding. */
 #include "tools/ctl/doctor/check.h"
 
+#include <string.h>
+
 #define ENOUGH_PER_S 100000
 #define HAS_TIME     0.5 /* busy share */
+#define MANY_CLIENTS 16  /* a hash practically never gives nine in ten of so many to one lcore */
 
 static double least_busy(const struct rn_span *s) {
   double least = 1;
@@ -21,14 +24,50 @@ static double link_share(const struct rn_span *s) {
   return speed > 0 ? 8 * (in > out ? in : out) / s->seconds / speed : 0;
 }
 
+static bool is_vhost(const struct rn_span *s) {
+  return rn_json_is(rn_span_status(s, "/port"), "driver", "vhost_user");
+}
+
+/* On a vhost-user port, the peer chooses the lcore. */
+static void advise_spread(const struct rn_span *s, struct rn_finding *f, uint32_t lcore_idx) {
+  const char *device = rn_json_text(rn_span_status(s, "/port"), "device");
+  if (!is_vhost(s))
+    rn_wanted(f, "clients on more UDP ports: one lcore serves all traffic from one source port");
+  else
+    rn_wanted(f, "clients on many UDP ports, and a peer that spreads them over %u queues. %s",
+              rn_span_lcore_count(s),
+              strncmp(device, "frontend", strlen("frontend")) == 0
+                  ? "In Open vSwitch, set other_config:tx-steering=hash on the node's interface"
+                  : "In QEMU, set queues and mq=on");
+  rn_command(f, "rpcnetctl connections --lcore %u", lcore_idx);
+}
+
+/* A switch that uses one queue does no harm yet at a low rate, but the other lcores cannot help. */
+static bool explain_one_queue(const struct rn_span *s, struct rn_finding *f) {
+  double all = 0, most = 0;
+  uint32_t fullest = 0;
+  for (uint32_t i = 0; i < rn_span_lcore_count(s); i++) {
+    const double count =
+        rn_json_number(yyjson_arr_get(rn_span_status(s, "/dataplane/lcores"), i), "connections");
+    all += count;
+    fullest = count > most ? i : fullest;
+    most = count > most ? count : most;
+  }
+  if (!is_vhost(s) || rn_span_lcore_count(s) < 2 || most < MANY_CLIENTS || most < 0.9 * all)
+    return false;
+  f->verdict = RN_CHECK_NOTE;
+  rn_found_more(f, ", but lcore %u has %.0f of the %.0f connections", fullest, most, all);
+  advise_spread(s, f, fullest);
+  return true;
+}
+
 static void explain_busy(const struct rn_span *s, struct rn_finding *f, struct rn_span_peak busy) {
   rn_found_more(f, ": lcore %u is %.0f %% busy", busy.lcore_idx, 100 * busy.value);
   if (rn_span_found(s, RN_DOCTOR_handshakes)) {
     rn_span_blame(s, f, RN_DOCTOR_handshakes);
   } else if (least_busy(s) < HAS_TIME) {
     rn_found_more(f, ", and another lcore only %.0f %%", 100 * least_busy(s));
-    rn_wanted(f, "clients on more UDP ports: one lcore serves all traffic from one source port");
-    rn_command(f, "rpcnetctl connections --lcore %u", busy.lcore_idx);
+    advise_spread(s, f, busy.lcore_idx);
   } else {
     rn_wanted(f, "more than %u lcores (lcores.count), or more nodes", rn_span_lcore_count(s));
     rn_command(f, RN_DOCTOR_RESTART);
@@ -50,6 +89,8 @@ void rn_doctor_throughput(const struct rn_span *s, struct rn_finding *f) {
     rn_wanted(f, "a faster link, more nodes, or smaller requests and answers");
     return;
   }
+  if (explain_one_queue(s, f))
+    return;
   for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]) && per_s < ENOUGH_PER_S; i++) {
     if (rn_span_found(s, causes[i])) {
       f->verdict = RN_CHECK_NOTE;
