@@ -40,6 +40,7 @@ services:
     environment:
       LABEL: director
       ADDRESS: 192.0.2.1
+      LCORES: ${RPCNET_LCORES:-1}
       ROLE: director
       IS_DIRECTOR: "true"
 
@@ -49,6 +50,7 @@ services:
     environment:
       LABEL: worker-1
       ADDRESS: 192.0.2.2
+      LCORES: ${RPCNET_LCORES:-1}
 
   worker-2:
     <<: *node
@@ -56,6 +58,7 @@ services:
     environment:
       LABEL: worker-2
       ADDRESS: 192.0.2.3
+      LCORES: ${RPCNET_LCORES:-1}
 
   bench:
     <<: *apart

@@ -11,6 +11,9 @@ port:
   addresses:
     - ${ADDRESS}/24
 
+lcores:
+  count: ${LCORES:-1}
+
 tls:
   cert: /etc/rpcnet/tls/node.crt
   key: /etc/rpcnet/tls/node.key
