@@ -165,7 +165,7 @@ rn_env() {
   peers) rn_extended interop peers; return ;;
   guest | kubernetes | monitoring | coverage) rn_extended test "$1"; return ;;
   clients) rn_extended monitoring clients; return ;;
-  balancers | kubelet) rn_extended guest "$1"; return ;;
+  balancers | kubelet | switch) rn_extended guest "$1"; return ;;
   cross) rn_cross_env; return ;;
   package) rn_extended build package; return ;;
   esac
@@ -190,7 +190,7 @@ rn_is_native() {
   case ${RPCNET_NATIVE:-} in 1) return 0 ;; 0) return 1 ;; esac
   [ -n "${RPCNET_IN_ENV:-}" ] && return 0
   rn_is_trixie || return
-  case $1 in quick) tools+=(clang mold) ;; test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; package) tools+=(dh help2man lintian) ;; monitoring) tools+=(chromium prometheus promtool) ;; clients) tools+=(chromium go protoc-gen-go-grpc) ;; coverage) tools+=(gcovr) ;; balancers | kubelet | guest | kubernetes | cross) return 1 ;; esac
+  case $1 in quick) tools+=(clang mold) ;; test) tools+=(clang shellcheck valgrind) ;; interop) tools+=(clang shellcheck valgrind cargo cmake) ;; peers) tools+=(cargo cmake grpc_cpp_plugin) ;; package) tools+=(dh help2man lintian) ;; monitoring) tools+=(chromium prometheus promtool) ;; clients) tools+=(chromium go protoc-gen-go-grpc) ;; coverage) tools+=(gcovr) ;; balancers | kubelet | switch | guest | kubernetes | cross) return 1 ;; esac
   for tool in "${tools[@]}"; do
     PATH=$PATH:/usr/sbin command -v "$tool" >/dev/null || return
   done
