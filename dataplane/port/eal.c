@@ -14,6 +14,7 @@
 #include <rte_log.h>
 #include <rte_malloc.h>
 #include <rte_memory.h>
+#include <rte_memzone.h>
 
 #include "config/table.h"
 #include "sys/cpuset.h"
@@ -140,6 +141,9 @@ __attribute__((used)) void *rn_eal_alloc(size_t bytes, int node, unsigned int fl
                                          size_t bound, bool contiguous) {
   if (!numa.hugepages || node >= RTE_MAX_NUMA_NODES)
     return dpdk_alloc(bytes, node, flags, align, bound, contiguous);
+  /* Each pool hints at pages of 1 GiB, and would take a new one beside those that we have. */
+  if ((flags & RTE_MEMZONE_SIZE_HINT_ONLY) != 0)
+    flags = 0;
   void *mem = dpdk_alloc(bytes, node_with_pages(node), flags, align, bound, contiguous);
   return mem != NULL ? mem : dpdk_alloc(bytes, SOCKET_ID_ANY, flags, align, bound, contiguous);
 }

@@ -13,8 +13,9 @@ case ${1:-} in
   ;;
 esac
 [ $# = 0 ] || steps=("$@")
-[ -e /guest/command ] ||
-  exec tests/guest/boot --numa --kernel 'isolcpus=2,3 hugepagesz=1G hugepages=0:1,1:1' tests/guest/numa.sh "$@"
+# QEMU runs string instructions byte by byte, so the guest clears its pages faster without them.
+[ -e /guest/command ] || exec tests/guest/boot --numa --qemu '-cpu max,-erms,-fsrm' \
+  --kernel 'clearcpuid=rep_good isolcpus=2,3 hugepagesz=1G hugepages=0:1,1:1' tests/guest/numa.sh "$@"
 # shellcheck source=tests/guest/lib.sh
 source tests/guest/lib.sh
 
