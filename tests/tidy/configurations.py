@@ -19,8 +19,8 @@ from documents import configurations, documents
 from tree import Tree
 
 TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
-VARIABLES = {"LABEL": "worker-1", "ADDRESS": "192.0.2.2", "POD_NAME": "rpcnet-worker-0", "POD_INDEX": "0",
-             "PCIDEVICE_EXAMPLE_ORG_RPCNET": "0000:3b:02.0"}
+VARIABLES = {"LABEL": "worker-1", "ADDRESS": "192.0.2.2", "POD_NAME": "rpcnet-worker-0",
+             "RPCNET_NETWORK_STATUS": f"{TOP}/tests/kubernetes/annotations.txt"}
 
 
 def all_configurations(tree):

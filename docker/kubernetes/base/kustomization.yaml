@@ -10,7 +10,7 @@
 #   limit it with a NetworkPolicy of yours.
 # - The overlay ../service adds your service to the workers.
 # - See the result: kubectl -n rpcnet exec daemonset/rpcnet-director -- rpcnetctl workers
-# - The overlays ../sriov and ../mlx5 give each worker a virtual function of a card, with addresses that
+# - The overlays ../sriov and ../mlx5 give each worker a virtual function of a card, in a subnet that
 #   you have to set. They have no directors, because a Service cannot lead to the card's network.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

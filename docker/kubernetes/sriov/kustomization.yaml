@@ -1,11 +1,10 @@
 # Workers that each own a virtual function of a network card, bound to vfio-pci. Not run on hardware.
 #
-# The cluster needs Multus, the SR-IOV CNI plugin, and the SR-IOV device plugin with a pool
-# example.org/rpcnet. The machines need an IOMMU and huge pages of 2 MiB.
+# The cluster needs Multus, the SR-IOV CNI plugin, Whereabouts, and the SR-IOV device plugin with a pool
+# example.org/rpcnet. The machines need an IOMMU, huge pages, and the CPU manager's policy static.
 #
 # Calls and gossip use the card's network; only probes and metrics use the pod network. A Service
-# cannot lead there, so this has no directors: run them on that network, as in docs/operations/install.md,
-# "A dedicated card".
+# cannot lead there, so this has no directors: run them on that network, as in docs/operations/cards.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: rpcnet

@@ -11,14 +11,14 @@ tls:
   ca: /etc/rpcnet-tls/ca.crt
 port:
   driver: nic
-  device: ${PCIDEVICE_EXAMPLE_ORG_RPCNET} # the device plugin sets it, for example.org/rpcnet
-  # The kernel does not see this port, so no IPAM plugin can give it an address. Pods 0 to 9 have
-  # .10 to .19, and further pods .110 to .199.
+  device: ${multus:rpcnet:pci} # rpcnet is the network of ../network.yaml
   mode: owned
-  addresses: ["192.0.2.1${POD_INDEX}/24"]
+  addresses: ["${multus:rpcnet:ipv4}/24"] # Multus does not tell the prefix length
 memory:
   hugepages: true
 lcores:
+  count: 1 # give the pod one CPU more than this
+  cores: auto
   idle: spin
 rpc:
   trusted_directors: ["dns:rpcnet"] # handlers see the director's caller, not the director
