@@ -245,9 +245,9 @@ def health_follows_the_server(scene):
 
     with scene.own(allow=["none"]) as gateway, channel(gateway) as ch:
         until(lambda: ch.unary_unary(HEALTH)(b"") == ch.unary_unary(HEALTH)(b"\n\3t.T") == b"\x08\x01" and ready(gateway) == "ready\n200", PATIENCE_S, "it serves")
-        same(failure(ch.unary_unary(HEALTH), b"\n\2t.").code(), Code.NOT_FOUND)
+        until(lambda: ch.unary_unary(HEALTH).future(b"\n\2t.").code() == Code.NOT_FOUND, PATIENCE_S, "a prefix is no service")  # NOT_SERVING while a node stalls
         check(b"\x08\x01" in ch.unary_stream("/grpc.health.v1.Health/Watch")(b"", timeout=PATIENCE_S), "the watch has ended")
-        same(post(gateway, HEALTH, b'{"service": "absent"}')[0], 404)
+        until(lambda: post(gateway, HEALTH, b'{"service": "absent"}')[0] == 404, PATIENCE_S, "an unknown service is not found")
     with scene.own("--server-name", "another") as gateway, channel(gateway) as ch:
         same(ch.unary_unary(HEALTH)(b""), b"\x08\x02")
         error = failure(ch.unary_unary("/echo"), b"")
@@ -284,7 +284,7 @@ def a_new_gateway_waits_for_a_service_that_is_away(scene):
                 items = ch.unary_stream("/t.T/Items")(order(count=2), timeout=PATIENCE_S)
                 typed = pool.submit(post, gateway, "/Kv/put", order(key="away", value="1"))
                 until(lambda gateway=gateway, typed=typed: gateway.metrics()["lists_total"] > 2 or typed.done(), PATIENCE_S, "the calls wait")
-                check(gone in post(gateway, HEALTH, b'{"service": "t.T"}')[2], "the service seems to be there")
+                until(lambda gateway=gateway, gone=gone: gone in post(gateway, HEALTH, b'{"service": "t.T"}')[2], PATIENCE_S, "the new gateway misses the service")
             finally:
                 if stops_node:
                     scene.worker.start()

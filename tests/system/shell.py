@@ -18,7 +18,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
@@ -322,7 +322,8 @@ def raw(s):
     peak_kib = int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{process.pid}/status").read_text(encoding="utf-8"))[1])
     check(peak_kib < 64 << 10, f"80 MiB took {peak_kib} KiB of memory")
     os.kill(s.apps.pids()["dataplane"], signal.SIGKILL)
-    process.stdin.write(b"more")
+    with suppress(BrokenPipeError):  # it may have noticed already
+        process.stdin.write(b"more")
     check(process.wait(PATIENCE_S) == 1 and b"[UNAVAILABLE]" in process.stderr.read(), f"a cut stream ends with {process.returncode}")
 
 

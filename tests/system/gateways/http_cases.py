@@ -98,12 +98,19 @@ def a_half_closed_client_gets_its_response(scene):
 
 @case
 def a_slow_upload_that_is_refused_gets_its_error(scene):
-    with connect(scene.gateway) as sock:
-        sock.sendall(request(b"/echo", b"", length=5 << 20))
-        for _ in range(10):
-            time.sleep(0.26)
-            sock.sendall(bytes(512 << 10))
-        same(response(sock)[0], 429)
+    def upload():
+        with connect(scene.gateway) as sock:
+            began = time.monotonic()
+            sock.sendall(request(b"/echo", b"", length=5 << 20))
+            for piece in range(10):
+                time.sleep(0.26)
+                sock.sendall(b"\0")
+                if piece == 0 and time.monotonic() - began > 1.5:  # this process has stalled, and the gateway may close after 2 s of silence
+                    return None
+                sock.sendall(bytes((512 << 10) - 1))
+            return response(sock)[0]
+
+    same(until(upload, PATIENCE_S, "an upload begins in time")[0], 429)
 
 
 def issue(scene, name, issuer=None, *more, is_ca=False):

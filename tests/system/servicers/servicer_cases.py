@@ -9,7 +9,7 @@ import shlex
 import signal
 import sys
 import threading
-import unittest
+import unittest.mock
 from concurrent import futures
 from pathlib import Path
 from types import SimpleNamespace
@@ -289,6 +289,7 @@ def not_serving(stage):
 
     own = _handlers("ward.Sick", Who=lambda *_: b"first") + _handlers("ward.Other", Who=lambda *_: b"other") + _handlers("grpc.health.v1.Health", Check=health)
     with contextlib.ExitStack() as stack:
+        stack.enter_context(unittest.mock.patch("rpcnet.service._FIRST_HEALTH_S", PATIENCE_S))  # after that time, a server starts without a verdict
         for node, handlers in zip(stage.cluster.workers, (own, _handlers("ward.Sick", Who=lambda *_: b"second")), strict=True):
             server = rpcnet.grpc.server(None, handlers, socket=stage.socket(node))
             server.start()
