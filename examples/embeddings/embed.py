@@ -1,4 +1,4 @@
-"""Serves sentence embeddings in batches: curl --json '"A cat sits on the mat."' localhost:8080/embed"""
+"""Serves sentence embeddings in batches: curl -H 'Content-Type: application/json' -d '"A cat sits on the mat."' localhost:8080/embed"""
 import numpy
 import onnxruntime
 import orjson
