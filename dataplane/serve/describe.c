@@ -1,7 +1,7 @@
 /* dataplane/serve/describe.c: rpcnet.describe on a director, which asks its workers.
  *
  *   about a method   its route's workers get the same question; a description is the answer
- *   about a mark     the route's own, or else that of a few connected workers, if they agree
+ *   about a mark     the route's own, or else that of a few workers, if they agree
  *   the list         a few workers for each set of methods send theirs. Of each list, the director
  *                    keeps the methods that it would send to that worker, and that the client may
  *                    call
@@ -47,7 +47,7 @@ struct describe {
   /* The workers for the call that begins. */
   const struct rn_bal_worker *chosen[ASKED_MOST];
   uint32_t chosen_count;
-  bool is_for_list, is_for_mark;
+  bool is_for_list, is_for_mark, only_connected;
   char id[sizeof("18446744073709551615")];
 
   /* The list that is being made. */
@@ -104,8 +104,7 @@ static void choose(struct describe *d, uint32_t place, uint64_t method_key, uint
   }
   for (uint32_t i = 0; i < all && d->chosen_count < ASKED_MOST; i++) {
     const struct rn_bal_worker *w = &rn_worker_set_workers(set)[(d->rotation % all + i) % all];
-    /* A lost call waits for the mark, so the worker that has lost it must not be asked. */
-    if (d->is_for_mark && rn_pool_ready(rn_proxy_pool(d->proxy), &w->addr) == 0)
+    if (d->only_connected && rn_pool_ready(rn_proxy_pool(d->proxy), &w->addr) == 0)
       continue;
     if ((method_key == 0 || !rn_offer_lacks(&w->offer, method_key)) &&
         !stand_for(taken, count, w, alike))
@@ -333,11 +332,18 @@ static void ask_about(struct describe *d, struct rn_call *c, const char *method,
   const uint32_t place = rn_director_route(d->director, method, len);
   const bool has_gone = rn_director_gone_ns(d->director, place, method, len) != 0;
   bool is_announced = false;
+  if (d->is_for_mark) { /* a lost call should not wait for the worker that has lost it */
+    d->only_connected = true;
+    choose(d, place, rn_bal_key(method, len), ASKED_ALIKE);
+    d->only_connected = false;
+  }
   /* Workers do not announce their versions, so the search for one asks all. */
-  choose(d, place, rn_bal_key(method, len), rn_rpc_schema(c) != 0 ? ASKED_MOST : ASKED_ALIKE);
+  if (d->chosen_count == 0)
+    choose(d, place, rn_bal_key(method, len), rn_rpc_schema(c) != 0 ? ASKED_MOST : ASKED_ALIKE);
   for (uint32_t i = 0; i < d->chosen_count; i++)
     is_announced |= has_offer(d->chosen[i]);
-  if (!is_announced && !has_gone) /* a service takes calls before gossip tells of it */
+  /* A service takes calls before gossip tells of it. */
+  if (!is_announced && !has_gone && !d->is_for_mark)
     choose(d, place, 0, ASKED_ALIKE);
   if (d->is_for_mark && rn_director_cfg(d->director, place, false)->idempotent)
     rn_call_reply(c, RN_MARK_ROUTE, strlen(RN_MARK_ROUTE));

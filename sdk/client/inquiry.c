@@ -11,11 +11,13 @@
 #include "wire/rpc.h"
 
 #define TIMEOUT_MS 5000u /* a director waits up to 2 s for its workers */
+#define ASKED_MOST 3u    /* workers that a cluster client asks in turn */
 
 struct inquiry {
-  struct rn_list node; /* in rpcnet_client.inquiries */
-  struct rn_list jobs; /* they still belong to the peer that has lost them */
-  uint64_t worker_key; /* 0: the client's server is asked */
+  struct rn_list node;   /* in rpcnet_client.inquiries */
+  struct rn_list jobs;   /* they still belong to the peer that has lost them */
+  uint64_t worker_key;   /* 0: the client's server is asked */
+  uint32_t asked_before; /* workers that have not responded */
   char question[RN_WIRE_NAME_BYTES_MAX + sizeof(RN_DESCRIBE_MARK)];
 };
 
@@ -35,16 +37,35 @@ static void fail(struct rn_job *job) {
                                                    .code = RPCNET_CODE_UNAVAILABLE });
 }
 
+static struct inquiry *inquiry_of(const struct rn_job *job, const struct rn_worker *w);
+
+/* The worker of q may have been lost together with the job's own, or may drain. */
+static bool asks_another(const struct inquiry *q, struct rn_job *job) {
+  if (q->worker_key == 0 || q->asked_before + 1 == ASKED_MOST)
+    return false;
+  const struct rn_worker *w = rn_place_other(job->cl->cluster, job, q->worker_key);
+  struct inquiry *next = w != NULL ? inquiry_of(job, w) : NULL;
+  if (next == NULL)
+    return false;
+  if (next->asked_before <= q->asked_before)
+    next->asked_before = q->asked_before + 1;
+  rn_list_remove(&job->node);
+  rn_list_push_back(&next->jobs, &job->node);
+  return true;
+}
+
 /* A director that reports a loss has already applied its route's mark, within its retry budget. */
 static void on_response(void *user, const struct rpcnet_answer *a) {
   struct inquiry *q = user;
+  const bool is_away =
+      a->code == RPCNET_CODE_UNAVAILABLE || a->code == RPCNET_CODE_DEADLINE_EXCEEDED;
   rn_list_remove(&q->node);
   while (!rn_list_empty(&q->jobs)) {
     struct rn_job *job = RN_LIST_ENTRY(q->jobs.next, struct rn_job, node);
     if (says(a, RN_MARK_SERVICE) || (says(a, RN_MARK_ROUTE) && job->cause != NULL)) {
       rn_job_leave(job, RN_BAL_BAD);
       rn_job_queue(job, true);
-    } else {
+    } else if (!is_away || !asks_another(q, job)) {
       fail(job);
     }
   }
@@ -85,7 +106,7 @@ bool rn_inquiry_takes(struct rn_job *job, struct rn_rpc_client_call *ended, cons
   if (job->ops->is_stream || job->retry.attempts >= RN_RETRY_ATTEMPTS ||
       strcmp(job->method, RN_DESCRIBE_METHOD) == 0)
     return false;
-  const struct rn_worker *w = rn_job_may_move(job) ? rn_place_other(cl->cluster, job) : NULL;
+  const struct rn_worker *w = rn_job_may_move(job) ? rn_place_other(cl->cluster, job, 0) : NULL;
   const bool has_server = cl->server.dialler.conn != NULL || cl->directors.spare.conn != NULL;
   if (job->choice != NULL ? w == NULL : !has_server)
     return false;

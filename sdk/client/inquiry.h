@@ -3,7 +3,8 @@
  * A dead or silent node cannot say that its service or route marks a method as idempotent. So the
  * client asks a server that it still has (RN_DESCRIBE_MARK), before it fails a lost unary call.
  * Calls that are lost together share one question. The response is not kept, because the next
- * deployment may drop the mark. Without a clear yes, the call fails with its original error. */
+ * deployment may drop the mark. Without a clear yes, the call fails with its original error. Its
+ * deadline still applies meanwhile. */
 #pragma once
 #include "client/job.h"
 

@@ -234,7 +234,7 @@ bool rn_jobs_divert(struct rpcnet_client *cl, const struct rn_quic_conn *silent,
         job->rpc != NULL &&
         (decide(job, &counts, (struct rn_setback){ .kind = RN_SETBACK_LOST }) != RN_RETRY_NO ||
          (may_fail && !job->ops->is_stream && !rn_rpc_client_is_acknowledged(job->rpc)));
-    if (may_leave && (job->choice == NULL || rn_place_other(cl->cluster, job) != NULL))
+    if (may_leave && (job->choice == NULL || rn_place_other(cl->cluster, job, 0) != NULL))
       lose(job, NULL, RN_SETBACK_LOST, SILENT_TEXT);
     else
       any_remains = true;

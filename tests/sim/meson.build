@@ -83,7 +83,7 @@ sim_harmless = executable('test_harmless', 'test_harmless.c', 'harmless/lcores.c
   c_args: '-Drn_inspect_qlog=rn_lcore_inspect_qlog', include_directories: inc, link_with: [harmless_callers, harmless_plan_lib],
   dependencies: [app_dep, control_dep, dep_net, harness_dep, lcore_parts_dep, serve_dep])
 test('sim_harmless', sim_harmless, args: ['--seeds', get_option('b_sanitize').contains('address') ? '2' : '10'], suite: ['sim', 'whole'], timeout: 300)
-test('sim_harmless_restarts', sim_harmless, args: ['--seed', '1000000', '--seeds', '1000008'], suite: ['sim', 'whole'], timeout: 300)
+test('sim_harmless_restarts', sim_harmless, args: ['--seed', '1000000', '--seeds', '1000009'], suite: ['sim', 'whole'], timeout: 300)
 foreach name, seed : { 'draining_director': '470', 'full_link': '366', 'marked_by_service': '374' }
   test('sim_harmless_' + name, sim_harmless, args: ['--seed', seed], suite: ['sim', 'whole'], timeout: 300)
 endforeach

@@ -220,8 +220,9 @@ uint64_t rn_place_gone_ns(struct rn_cluster_client *c, const struct rn_choice *c
 /* Lets the grace begin anew for the methods of a worker that has left, and had these tags. */
 void rn_place_await(struct rn_cluster_client *c, const struct rn_tags *tags);
 /* Where a sent job could go: to another worker that is up, or to its own on a new connection. It
- * prefers a worker that may have the method. NULL: there is none. */
-const struct rn_worker *rn_place_other(struct rn_cluster_client *c, const struct rn_job *job);
+ * prefers a worker that may have the method. except_key may be 0. NULL: there is none. */
+const struct rn_worker *rn_place_other(struct rn_cluster_client *c, const struct rn_job *job,
+                                       uint64_t except_key);
 /* rn_bal_starved, for a job without a worker. */
 void rn_place_starved(struct rn_cluster_client *c, struct rn_choice *choice);
 /* The job waits for the connection to this worker. */

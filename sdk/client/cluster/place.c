@@ -184,7 +184,8 @@ static const struct rn_worker *best_hope(struct rn_cluster_client *c,
   return found;
 }
 
-const struct rn_worker *rn_place_other(struct rn_cluster_client *c, const struct rn_job *job) {
+const struct rn_worker *rn_place_other(struct rn_cluster_client *c, const struct rn_job *job,
+                                       uint64_t except_key) {
   const uint64_t own = rn_worker_of(job->peer)->key;
   const uint64_t method_key = rn_bal_key(job->method, strlen(job->method));
   const struct rn_worker *found = NULL;
@@ -195,7 +196,7 @@ const struct rn_worker *rn_place_other(struct rn_cluster_client *c, const struct
     const bool is_new = d->state == RN_DIALLER_READY && d->conn != job->conn;
     const bool is_silent =
         d->state == RN_DIALLER_DOUBTED || (d->deserted != NULL && d->left.count > 0);
-    if ((is_new || (w->key != own && !is_silent)) && !w->down &&
+    if ((is_new || (w->key != own && !is_silent)) && !w->down && w->key != except_key &&
         rn_place_allows(job->choice, &tags, w)) {
       const struct rn_offer offer = spec_of(w).worker.offer;
       found = w;

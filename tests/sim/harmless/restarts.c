@@ -102,6 +102,19 @@ bool plan_restart(struct plan *p, uint64_t seed) {
   case 8:
     add_loss(p, DIRECTOR);
     return true;
+  case 9: /* the worker that a cluster client asks for the mark is lost too */
+    add_event(p, EVENT_OUTAGE, WORKER, 10000, 900000);
+    add_event(p, EVENT_OUTAGE, add_host(p, ROLE_WORKER), 12300, 900000);
+    add_host(p, ROLE_WORKER);
+    add_call(p, PATH_CLUSTER, PLAN_DIRECTORS, 9500, 200);
+    p->bursts[0].kind = KIND_IDEMPOTENT;
+    p->bursts[0].count = 3;
+    p->bursts[0].takes_slot = false;
+    p->bursts[p->burst_count++] = p->bursts[0];
+    p->bursts[1].first = 3;
+    p->bursts[1].at_ms = 10010;
+    p->call_count = 6;
+    return true;
   default:
     return false;
   }
