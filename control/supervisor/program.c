@@ -4,7 +4,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,7 +14,7 @@
 
 #define SELF "/proc/self/exe"
 
-bool rn_program_open_self(struct rn_program *p) {
+static bool open_running(struct rn_program *p) {
   const ssize_t len = readlink(SELF, p->path, sizeof(p->path) - 1);
   p->path[len > 0 ? len : 0] = '\0';
   p->fd = len > 0 ? open(SELF, O_PATH | O_CLOEXEC) : -1;
@@ -21,8 +23,30 @@ bool rn_program_open_self(struct rn_program *p) {
   return p->fd >= 0;
 }
 
+/* Writes the absolute path that was given to execve, with its links. False: there was none. */
+static bool path_as_started(char out[PATH_MAX]) {
+  const char *given = (const char *)getauxval(AT_EXECFN);
+  if (given == NULL || strncmp(given, "/dev/fd/", 8) == 0 || strncmp(given, "/proc/", 6) == 0)
+    return false;
+  if (given[0] == '/')
+    return snprintf(out, PATH_MAX, "%s", given) < PATH_MAX;
+  char *cwd = get_current_dir_name(); /* unlike getcwd, it keeps the links of $PWD */
+  const bool fits = cwd != NULL && snprintf(out, PATH_MAX, "%s/%s", cwd, given) < PATH_MAX;
+  free(cwd);
+  return fits;
+}
+
+bool rn_program_open_self(struct rn_program *p) {
+  if (!open_running(p))
+    return false;
+  struct rn_program started = { .fd = p->fd };
+  if (path_as_started(started.path) && !rn_program_replaced(&started))
+    *p = started;
+  return true;
+}
+
 static bool own_directory(struct rn_program *self) {
-  if (!rn_program_open_self(self))
+  if (!open_running(self))
     return false;
   close(self->fd);
   strrchr(self->path, '/')[1] = '\0';
@@ -80,11 +104,10 @@ struct rn_program_file rn_program_file_of(const struct rn_program *p) {
 }
 
 /* Returns why the file cannot take the place of the running one; NULL: it can. */
-static const char *open_again(const struct rn_program *running, struct rn_program *next) {
+static const char *open_again(const struct rn_program *running, const char *path,
+                              struct rn_program *next) {
   struct stat before, st;
-  if (running->fd < 0)
-    return NULL;
-  next->fd = open(next->path, O_PATH | O_CLOEXEC);
+  next->fd = open(path, O_PATH | O_CLOEXEC);
   if (next->fd < 0 || fstat(next->fd, &st) != 0 || fstat(running->fd, &before) != 0)
     return strerror(errno);
   if (st.st_uid != 0 && st.st_uid != before.st_uid)
@@ -101,15 +124,35 @@ bool rn_programs_open_again(const struct rn_programs *running, struct rn_program
   *out = *running;
   out->rpcnetd.fd = out->control.fd = out->dataplane.fd = out->resolve.fd = out->relay.fd = -1;
   out->exporter.fd = -1;
-  for (size_t i = 0; i < sizeof(to) / sizeof(to[0]); i++) {
-    const char *fault = open_again(from[i], to[i]);
+  /* Links are followed once, so all programs are of one release even if a link moves meanwhile. */
+  char place[PATH_MAX];
+  const char *fault =
+      realpath(from[0]->path, place) != NULL ? open_again(from[0], place, to[0]) : strerror(errno);
+  if (fault != NULL) {
+    snprintf(why, why_bytes, "%s: %s", to[0]->path, fault);
+    goto fail;
+  }
+  strrchr(place, '/')[1] = '\0';
+  for (size_t i = 1; i < sizeof(to) / sizeof(to[0]); i++) {
+    if (from[i]->fd < 0)
+      continue;
+    const char *name = basename(from[i]->path);
+    if (!find_from(place, name, to[i]->path)) {
+      snprintf(why, why_bytes,
+               "%.32s is not installed beside the new rpcnetd (%.128s) nor in ../libexec/rpcnet",
+               name, place);
+      goto fail;
+    }
+    fault = open_again(from[i], to[i]->path, to[i]);
     if (fault != NULL) {
       snprintf(why, why_bytes, "%s: %s", to[i]->path, fault);
-      rn_programs_close(out);
-      return false;
+      goto fail;
     }
   }
   return true;
+fail:
+  rn_programs_close(out);
+  return false;
 }
 
 void rn_programs_close(struct rn_programs *all) {

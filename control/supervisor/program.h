@@ -32,7 +32,8 @@ bool rn_program_open(struct rn_program *p, const char *name, const char *given);
 /* Writes the path that rn_program_open would use. False: there is no such program. */
 bool rn_program_find(const char *name, char out[PATH_MAX]);
 
-/* Opens the running program itself. False, with an error logged: /proc is missing. */
+/* Opens the running program itself. Its path is the one by which it was started, so an upgrade
+ * follows the links in it again. False, with an error logged: /proc is missing. */
 bool rn_program_open_self(struct rn_program *p);
 
 /* True if the path now leads to another file, or to none. */
@@ -40,9 +41,9 @@ bool rn_program_replaced(const struct rn_program *p);
 
 struct rn_program_file rn_program_file_of(const struct rn_program *p);
 
-/* Opens the files that are now at the paths of `running`. Each must belong to root or to the owner
- * of the running file, and not everybody may be able to write it. False with why; then there is
- * nothing to close. */
+/* Opens the rpcnetd that is now at the running one's path, and the programs installed with it. Each
+ * must belong to root or to the owner of the running file, and not everybody may be able to write
+ * it. False with why; then there is nothing to close. */
 bool rn_programs_open_again(const struct rn_programs *running, struct rn_programs *out, char *why,
                             size_t why_bytes);
 void rn_programs_close(struct rn_programs *all);

@@ -10,7 +10,7 @@
  *   PROVING: the new rpcnetd runs, and keeps the old programs open. If the new control ends or does
  *           not get ready, the old rpcnetd is executed again.
  *
- * Control names no file. The new programs are at the paths of the running ones. Reloads wait until
+ * Control names no file. The new rpcnetd is at the path that started the node. Reloads wait until
  * the upgrade is over. A data plane that is started afterwards is the new program. */
 #pragma once
 #include <stdbool.h>

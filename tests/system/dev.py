@@ -236,6 +236,27 @@ def gateway_life(machine: Machine) -> None:
         ada.sees(call, "olleh")
 
 
+def moved_link(machine: Machine) -> None:
+    """an upgrade follows the links by which the node was started, and takes all programs from one release"""
+    ada, work, installed = User(machine), machine.work, Path(shutil.which("rpcnetd")).parents[1]
+    for release in "old", "new", "partial":
+        for folder in ["bin"] if release == "partial" else ["bin", "libexec"]:
+            shutil.copytree(installed / folder, work / release / folder, copy_function=os.link)
+    (work / "links").mkdir()
+    (work / "links/rpcnetd").symlink_to("../current/bin/rpcnetd")
+    (work / "current").symlink_to("old")
+    ada.env["PATH"] = f"links:{ada.env['PATH']}"
+    node, _ = ada.node("--gateway off")
+    for link, target, release, refusal in (("current", "absent", "old", "links/rpcnetd: No such file"),
+                                           ("current", "partial", "old", "rpcnet-control is not installed beside the new rpcnetd"),
+                                           ("current", "new", "new", ""), ("links/rpcnetd", "../old/bin/rpcnetd", "old", "")):
+        run("ln", "-sfn", target, work / link)
+        ada.sees("rpcnetctl upgrade", refusal, 1 if refusal else 0)
+        running = [os.readlink(f"/proc/{pid}/exe") for pid in (node.pid, int(run("pgrep", "-P", node.pid, "-x", "rpcnet-control")))]
+        check(all(path.startswith(f"{work}/{release}/") for path in running), f"with {link} at {target}, the node runs {running}")
+    ada.sees("rpcnet-call localhost:8080 reverse hello", "olleh")
+
+
 def gateway_of_root(machine: Machine) -> None:
     """root's gateway gives up root, and follows a renewed certificate"""
     ada, call = User(machine), f"{POST} hello http://localhost:8080/reverse"
@@ -322,7 +343,7 @@ def on_a_machine(case: Callable[[Machine], None]) -> None:
 
 def main() -> int:
     enter()
-    cases = choose([quickstart, cluster, first_call, trust, certificate, odd_machine, gateway_life, gateway_of_root, without_gateway, mistakes])
+    cases = choose([quickstart, cluster, first_call, trust, certificate, odd_machine, gateway_life, moved_link, gateway_of_root, without_gateway, mistakes])
     with tempfile.TemporaryDirectory(dir="/tmp") as work:  # other users may be unable to read the tree
         os.chmod(work, 0o755)
         os.umask(0o022)
