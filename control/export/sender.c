@@ -12,6 +12,7 @@
 #include "control/export/answer.h"
 #include "control/export/span_queue.h"
 #include "control/config/otel_env.h"
+#include "sys/ca_file.h"
 #include "sys/clock.h"
 #include "sys/log.h"
 
@@ -108,13 +109,20 @@ static const char *set_url(CURLU *url, const char *text) {
   return err == CURLUE_OK ? NULL : curl_url_strerror(err);
 }
 
+static bool set_anchors(CURL *r, const char *ca) {
+  char *built_in = NULL;
+  if (ca[0] != '\0')
+    return curl_easy_setopt(r, CURLOPT_CAINFO, ca) == CURLE_OK &&
+           curl_easy_setopt(r, CURLOPT_CAPATH, NULL) == CURLE_OK;
+  (void)curl_easy_getinfo(r, CURLINFO_CAINFO, &built_in);
+  const char *of_system = rn_sys_ca_file(built_in);
+  return of_system == NULL || curl_easy_setopt(r, CURLOPT_CAINFO, of_system) == CURLE_OK;
+}
+
 /* Spans go to the configured URL alone: by no proxy of the environment, and after no redirect. */
 static bool set_options(struct rn_sender *s, const struct rn_sender_config *cfg) {
   CURL *r = s->request;
-  const bool anchored =
-      cfg->ca[0] == '\0' || (curl_easy_setopt(r, CURLOPT_CAINFO, cfg->ca) == CURLE_OK &&
-                             curl_easy_setopt(r, CURLOPT_CAPATH, NULL) == CURLE_OK);
-  return anchored && curl_easy_setopt(r, CURLOPT_SSLCERT, cfg->cert) == CURLE_OK &&
+  return set_anchors(r, cfg->ca) && curl_easy_setopt(r, CURLOPT_SSLCERT, cfg->cert) == CURLE_OK &&
          curl_easy_setopt(r, CURLOPT_SSLKEY, cfg->key) == CURLE_OK &&
          curl_easy_setopt(r, CURLOPT_CURLU, s->url) == CURLE_OK &&
          curl_easy_setopt(r, CURLOPT_PROTOCOLS_STR, "http,https") == CURLE_OK &&

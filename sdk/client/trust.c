@@ -10,6 +10,7 @@
 #include <openssl/x509.h>
 
 #include "cert/pem.h"
+#include "sys/ca_file.h"
 #include "sys/read_file.h"
 #include "util/err.h"
 
@@ -46,13 +47,11 @@ int rn_trust_read(const char *given, struct rn_file *out, char *err_text, size_t
     given = RN_TRUST_STANDARD;
   if (given != NULL)
     return rn_file_read(given, out, err_text, err_text_bytes);
-  /* OpenSSL's own file may be missing where it was installed without the system's certificates. */
-  const char *const systems[] = { secure_getenv("SSL_CERT_FILE"), X509_get_default_cert_file(),
-                                  "/etc/ssl/certs/ca-certificates.crt" };
-  for (size_t i = 0; i < sizeof(systems) / sizeof(systems[0]); i++) {
-    if (systems[i] != NULL && access(systems[i], F_OK) == 0)
-      return rn_file_read(systems[i], out, err_text, err_text_bytes);
-  }
+  const char *of_system = secure_getenv("SSL_CERT_FILE");
+  if (of_system == NULL || access(of_system, F_OK) != 0)
+    of_system = rn_sys_ca_file(X509_get_default_cert_file());
+  if (of_system != NULL)
+    return rn_file_read(of_system, out, err_text, err_text_bytes);
   snprintf(err_text, err_text_bytes,
            "there is no certificate to trust: set RPCNET_CA, or the option ca, to a file with the "
            "server's CA, or put that file at " RN_TRUST_STANDARD);
