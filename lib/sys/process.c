@@ -4,7 +4,9 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -88,13 +90,27 @@ static void child_signals(void) {
   signal(SIGHUP, SIG_IGN);
 }
 
+/* A program of the archive has its libraries in the directory `lib` beside it. The child's user may
+ * be unable to reach that, as below root's home. The dynamic linker then gets it by descriptor. */
+static bool child_user(const struct rn_sys_spawn *s) {
+  char path[PATH_MAX + sizeof("lib")];
+  snprintf(path, sizeof(path), "%.*slib", (int)(basename(s->path) - s->path), s->path);
+  const int libraries = path[0] == '/' ? open(path, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+  if (rn_sys_become(s->uid, s->gid) != RN_OK || rn_sys_drop_caps() != RN_OK)
+    return false;
+  if (libraries < 0 || access(path, X_OK) == 0)
+    return true;
+  snprintf(path, sizeof(path), "/proc/self/fd/%d", libraries);
+  return fcntl(libraries, F_SETFD, 0) == 0 && setenv("LD_LIBRARY_PATH", path, 1) == 0;
+}
+
 /* Runs in the child between fork and execve. On failure it writes errno to `report`; a successful
  * execve closes `report`. */
 static void child(const struct rn_sys_spawn *s, pid_t parent, int report) {
   int program = s->program_fd;
   child_signals();
-  if (child_fds(s, &report, &program) && (s->keep_caps || rn_sys_become(s->uid, s->gid) == RN_OK) &&
-      (s->keep_caps || rn_sys_drop_caps() == RN_OK) && rn_sys_die_with_parent(parent)) {
+  if (child_fds(s, &report, &program) && (s->keep_caps || child_user(s)) &&
+      rn_sys_die_with_parent(parent)) {
     if (program >= FIRST_FD)
       fexecve(program, s->argv, environ);
     else
