@@ -9,7 +9,7 @@ endif
 
 # The libraries are linked in and hidden, so the package needs none that is installed, and meets no other OpenSSL in the process.
 python_native = py.extension_module('_native',
-  files('native/client.c', 'native/from_c.c', 'native/glibc.c', 'native/module.c', 'native/options.c', 'native/service.c', 'native/to_c.c', 'native/types.c'),
+  files('native/client.c', 'native/from_c.c', 'native/module.c', 'native/options.c', 'native/service.c', 'native/to_c.c', 'native/types.c'),
   library_static,
   c_args: '-DRN_VERSION="@0@"'.format(meson.project_version()), include_directories: inc,
   link_with: [app_lib.get_static_lib(), codec_lib], dependencies: [dep_python, dep_ssl, dep_crypto, codec_needs, dependency('threads')],

@@ -36,7 +36,7 @@ first_call() {
   echo "# $2: $(sed -n 2p "$work/said") ms from the start of rpcnetd --dev to the answer"
 }
 
-# The commands of docs/operations/install.md, without optimisation. Only the installed files reach the machine.
+# The commands of docs/reference/building.md, without optimisation. Only the installed files reach the machine.
 install_clone() (
   git clone --quiet "file://$PWD" "$work/clone" && cd "$work/clone" && tools/ngtcp2 && tools/s2n-bignum &&
     tools/in-env --build sh -ec 'meson setup build/node --prefix=/usr --buildtype=plain

@@ -197,6 +197,7 @@ LONG_PROGRAMS = [
     "tests/package/install.sh",
     "tests/package/upgrade.sh",
     "tests/package/python.sh",
+    "tests/package/bundle.py",
     "tests/package/source.py",
     "tests/package/plain.py",
     "tests/package/surroundings.sh",

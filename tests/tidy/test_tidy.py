@@ -33,6 +33,7 @@ VERSIONED = {
     "meson.build": "  version: '1.2.3',\n",
     "debian/changelog": "rpcnet (1.2.3) trixie\n\nrpcnet (1.2.2) trixie\n",
     "sdk/rust/Cargo.toml": 'version = "1.2.3"\n',
+    "pyproject.toml": 'node = ["rpcnet-node==1.2.3"]\n',
     **{f"docker/kubernetes/{name}/kustomization.yaml": "newTag: 1.2.3\n" for name in ("base", "gateway", "service")},
 }
 

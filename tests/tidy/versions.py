@@ -11,6 +11,7 @@ VERSIONS = {
         ("meson.build", rf"^  version: '{NUMBER}'"),
         ("debian/changelog", rf"\Arpcnet \({NUMBER}"),
         ("sdk/rust/Cargo.toml", rf'^version = "{NUMBER}"'),
+        ("pyproject.toml", rf"rpcnet-node=={NUMBER}"),
         ("docker/kubernetes/base/kustomization.yaml", rf"newTag: {NUMBER}"),
         ("docker/kubernetes/gateway/kustomization.yaml", rf"newTag: {NUMBER}"),
         ("docker/kubernetes/service/kustomization.yaml", rf"newTag: {NUMBER}"),
