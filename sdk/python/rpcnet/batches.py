@@ -12,14 +12,16 @@ import contextlib
 import contextvars
 import itertools
 import math
+import os
 from collections.abc import Iterator, Mapping, Set
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from rpcnet import errors
 from rpcnet.call import Call, log
-from rpcnet.handlers import Handler, Served
+from rpcnet.handlers import _PASSED_ON, Handler, Served
 from rpcnet.places import MOST, Places
+from rpcnet.processes import end_child
 
 if TYPE_CHECKING:
     from rpcnet.service import _Attachment
@@ -128,9 +130,19 @@ class _Batch:
 
     def _split_or_fail(self, part: _Part, error: BaseException) -> None:
         """Only another run can tell which request has caused an exception, and only an idempotent method allows one."""
-        if len(part) == 1 or not self._handler.idempotent or not isinstance(error, Exception):
+        if os.getpid() != self._handler.pid:
+            end_child(error)
+        concerns_all = not isinstance(error, Exception) or (isinstance(error, errors.Error) and error.code in _PASSED_ON)
+        if len(part) == 1 or concerns_all:
             self._fail(part, error)
-            return
+        elif self._handler.idempotent:
+            self._split(part, error)
+        else:  # the error's code and text may be about another caller's request
+            log.error("%s: a batch of %d calls has failed. To fail only one call, return its exception as its result, or set idempotent=True",
+                      self._handler.name, len(part), exc_info=error)
+            self._fail(part, errors.Internal(f"Internal error: the handler raised {type(error).__qualname__} for a batch of {len(part)} calls"))
+
+    def _split(self, part: _Part, error: BaseException) -> None:
         if not self._has_logged and not isinstance(error, errors.Error):
             self._has_logged = True
             log.warning("%s: a batch of %d calls raised %r, and runs again in halves", self._handler.name, len(part), error)

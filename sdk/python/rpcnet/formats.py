@@ -8,7 +8,7 @@ import json
 from collections.abc import Callable
 from typing import Any, Literal, NoReturn, TypeAlias
 
-from rpcnet import hints
+from rpcnet import errors, hints
 from rpcnet.call import log
 from rpcnet.data import Data, flat
 
@@ -50,6 +50,16 @@ def from_json(data: bytes, classes: tuple[type, ...] = ()) -> Any:
     return value
 
 
+def _converted(function: Callable[[bytes], Any], data: bytes) -> Any:
+    """Parsers refuse their input with many classes, such as OSError and struct.error. The texts of those may not be meant for a caller."""
+    try:
+        return function(data)
+    except (ValueError, MemoryError, errors.Error):
+        raise
+    except Exception as why:
+        raise ValueError(f"the function that reads the request raised {type(why).__qualname__}") from None
+
+
 def _check(name: str, option: str, value: object) -> None:
     """The classes are callable, but str(b"cat") is "b'cat'"."""
     if value in (str, dict, list) or not (callable(value) or value in (None, "bytes", "text", "json")):
@@ -62,7 +72,7 @@ def decoder(name: str, function: Callable[..., Any], takes: Takes, of_items: boo
     if takes == "bytes":
         return None
     if callable(takes):
-        return takes
+        return functools.partial(_converted, takes)
     classes = hints.admitted(function, (bytes,) if takes is None else (str,) if takes == "text" else tuple(_JSON_NAMES), of_items)
     if set(classes) <= {type(None)}:
         fitting = set(hints.admitted(function, (bytes, *_JSON_NAMES), of_items)) - {type(None)}

@@ -51,7 +51,7 @@ def _admits(hint: Any, cls: type) -> bool:
         return cls is dict
     if cls in (bytes, str) and arguments not in ((), (int,), (Any,)):  # Sequence[str] does not mean one text
         return False
-    return issubclass(cls, wanted) or (cls, wanted) == (int, float)
+    return (issubclass(cls, wanted) and (cls, wanted) != (bool, int)) or (cls, wanted) == (int, float)
 
 
 def admitted(function: Callable[..., Any], classes: tuple[type, ...], of_items: bool) -> tuple[type, ...]:

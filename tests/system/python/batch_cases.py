@@ -63,6 +63,10 @@ async def _until(condition, what):
     await asyncio.to_thread(until, condition, PATIENCE_S, what, 0.02)
 
 
+def _raise(error):
+    raise error
+
+
 def _in_threads_and_tasks(case):
     @functools.wraps(case)
     async def both(_):
@@ -142,7 +146,7 @@ async def batch_cancellation(rig):
 async def batch_errors(rig):
     """a wrong request, a wrong result or a returned exception fails one call; a raised one, or a wrong list, fails its batch, which never runs again"""
     def handle(texts):
-        wrong = {"raises": lambda: 1 / 0, "short": lambda: texts[1:], "text": lambda: "four", "none": lambda: None}.get(texts[0])
+        wrong = {"raises": lambda: _raise(rpcnet.NotFound("private")), "short": lambda: texts[1:], "text": lambda: "four", "none": lambda: None}.get(texts[0])
         return wrong() if wrong else [{"missing": rpcnet.NotFound("no"), "number": 1}.get(text, text) for text in texts]
 
     async with rig.serving(handle, max_size=4):
@@ -158,6 +162,14 @@ async def batch_is_split(rig):
     async with rig.serving(lambda lists: [840 // one.pop() for one in lists], max_size=8, idempotent=True, takes="json"):
         same(await _outcomes(rig.start(*(f"[{n}]" for n in range(7, -1, -1)))), [*(str(840 // n) for n in range(7, 0, -1)), rpcnet.Internal])
     same(sorted(map(len, rig.batches)), [1, 1, 2, 2, 4, 4, 8])
+
+
+@_in_threads_and_tasks
+async def batch_without_backend(rig):
+    """an error that no request has caused reaches every caller, and splits no batch"""
+    async with rig.serving(lambda _: _raise(rpcnet.Unavailable("down")), max_size=2, idempotent=True):
+        same(await _outcomes(rig.start("a", "b")), [rpcnet.Unavailable] * 2)
+    same(len(rig.batches), 1)
 
 
 @_in_threads_and_tasks

@@ -29,10 +29,11 @@ async def text_and_json(_):
     service.method("no_request", takes="json")(lambda: _Point(numpy.arange(2)))
     service.method("not_a_number", returns="json")(functools.partial(_returning, float("nan")))
     service.method("converted", takes=int, returns=hex)(lambda number: number + 1)
+    service.method("first_byte", takes=lambda data: data[0])(hex)
     service.stream("json_total", takes="json")(lambda numbers: {"sum": sum(numbers)})
 
     @service.method(takes="json")
-    async def halved(number: float | None):
+    async def halved(number: int | float | None):
         return {"half": number and number / 2}
 
     @service.method(takes="text", returns="json")
@@ -48,6 +49,7 @@ async def text_and_json(_):
         same([json.loads(item) async for item in client.stream("json_words", "a b")], [{"word": "a"}, {"word": "b"}])
         same([item async for item in client.stream("json_total", ["1", "2"])], [b'{"sum":3}'])
         for method, request, text in [("as_text", b"\xff", "utf-8"), ("converted", "x", "invalid literal"), ("halved", '"3"', "not a string"),
+                                      ("halved", "true", "not a boolean"), ("first_byte", "", "IndexError"),
                                       *(("as_json", wrong, "expected JSON") for wrong in ("", "cat", "NaN", "1 2", b'"\xff"', "[" * 100_000))]:
             with raises(rpcnet.InvalidArgument, text):
                 await client.call(method, request)
