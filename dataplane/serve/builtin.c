@@ -2,9 +2,11 @@
 #include "dataplane/module.h"
 #include "dataplane/serve/builtin.h"
 #include "dataplane/serve/builtin_pvt.h"
+#include "quic/inspect.h"
 #include "rpc/describe.h"
 #include "schema/builtin.h"
 #include "util/err.h"
+#include "wire/counters.h"
 #include "wire/rpc.h"
 
 #include <assert.h>
@@ -265,6 +267,30 @@ static void directors(struct rn_call *c, const uint8_t *params, size_t len) {
                                          .text_bytes = sizeof(unknown) - 1 });
 }
 
+#define PUBLISHED(page, metric)                                                                    \
+  ((page)->values[offsetof(struct rn_lcore_stats, metric) / sizeof(uint64_t)])
+
+static void tell_counters(struct rn_call *c, const uint8_t *params, size_t len) {
+  (void)params, (void)len;
+  const struct rn_builtin_info *info = info_of(c);
+  const struct rn_stats_page *page = info->page;
+  const struct rn_quic_packets packets = rn_quic_conn_packets(rn_call_conn(c));
+  struct rn_counters all = { .of = { [RN_COUNTER_SENT] = packets.sent,
+                                     [RN_COUNTER_SKIPPED] = packets.skipped,
+                                     [RN_COUNTER_MISSING] = packets.missing } };
+  uint8_t out[RN_COUNTERS_HEAD_BYTES + RN_COUNTERS_TEXT_BYTES];
+  snprintf(all.text, sizeof(all.text), "%s", info->version);
+  if (page != NULL) {
+    snprintf(all.text, sizeof(all.text), "%s, %s", info->version, info->driver);
+    all.of[RN_COUNTER_LCORE] = info->lcore_idx;
+    all.of[RN_COUNTER_LCORES] = info->lcore_count;
+    all.of[RN_COUNTER_BUSY_NS] = PUBLISHED(page, lcore.busy_ns);
+    all.of[RN_COUNTER_DROPPED] = PUBLISHED(page, port.rx_missed) + PUBLISHED(page, port.drop_stuck);
+    all.of[RN_COUNTER_LINK_MBIT] = PUBLISHED(page, port.speed);
+  }
+  rn_call_reply(c, out, rn_counters_put(out, &all));
+}
+
 static const struct rn_handler unary[] = {
   { .name = "echo", .early = true, .request = echo },
   { .name = "binary_echo", .early = true, .request = echo },
@@ -275,6 +301,7 @@ static const struct rn_handler unary[] = {
   { .name = "fail", .request = builtin_fail },
   { .name = "health", .early = true, .request = health },
   { .name = "ready", .early = true, .request = ready },
+  { .name = RN_COUNTERS_METHOD, .request = tell_counters },
   { .name = RN_DESCRIBE_METHOD, .request = rn_rpc_describe },
   { .name = RN_DIRECTOR_LIST_METHOD, .request = directors },
 };
@@ -326,6 +353,10 @@ static void name_cluster(struct rn_builtin_info *info, const char *name) {
 }
 
 static int init(void *self, const struct rn_module_env *env, void *shared) {
+  static const char *const driver_names[] = {
+#define RN_DRIVER(name, opens, needs, help) [RN_CONFIG_DRIVER_##name] = #name,
+#include "schema/drivers.def"
+  };
   struct rn_builtin_info *info = self;
   (void)shared;
   *info = (struct rn_builtin_info){ .version = RN_VERSION,
@@ -333,6 +364,10 @@ static int init(void *self, const struct rn_module_env *env, void *shared) {
                                     .ready = true,
                                     .cluster_size = 1,
                                     .no_examples = !env->topo->config.rpc.examples,
+                                    .page = env->topo->config.rpc.examples ? env->page : NULL,
+                                    .driver = driver_names[env->topo->config.port.driver],
+                                    .lcore_idx = env->lcore_idx,
+                                    .lcore_count = env->topo->lcore_count,
                                     .is_director = env->topo->config.director.enabled,
                                     .start_ns = rn_quic_now(env->quic) };
   if (!info->is_director && env->topo->config.cluster.name[0] != '\0')

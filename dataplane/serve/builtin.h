@@ -22,6 +22,10 @@ struct rn_builtin_info {
   bool is_director, directors_cut;
   uint32_t directors_bytes;
   uint8_t directors[RN_DIRECTOR_LIST_BYTES];
+  /* For rpcnet.counters. Without a page, the caller learns only about its own connection. */
+  const struct rn_stats_page *page;
+  const char *driver;
+  uint32_t lcore_idx, lcore_count;
   /* For calls that take long: */
   uint64_t turn_ns;   /* the turn in which they last worked */
   uint64_t slice_ns;  /* when the next slice is free */
@@ -32,4 +36,4 @@ struct rn_builtin_info {
 /* Adds the built-in methods to v. info stays the caller's and must outlive v. RN_OK, or the error
  * of rn_rpc_server_add. */
 int rn_builtin_add(struct rn_rpc_server *v, struct rn_builtin_info *info);
-#define RN_BUILTIN_COUNT 17
+#define RN_BUILTIN_COUNT 18

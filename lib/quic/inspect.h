@@ -44,6 +44,18 @@ struct rn_quic_conn_info {
 uint32_t rn_quic_conns_next(const struct rn_quic *q, uint32_t from, bool *found,
                             struct rn_quic_conn_info *out);
 
+/* The packets lost on the way from A to B are the growth of B's `missing`, less that of A's
+ * `skipped`. Both count modulo 2^64 from an arbitrary start, and are 0 while c is idle and packed. */
+struct rn_quic_packets {
+  uint64_t sent;
+  uint64_t declared_lost; /* by RFC 9002 section 6.1 */
+  uint64_t
+      skipped; /* packet numbers not used (RFC 9000 section 21.4), and failed probes of the MTU */
+  uint64_t missing; /* packet numbers not received, below the highest one that was */
+};
+/* May also be called from the events of c's streams. */
+struct rn_quic_packets rn_quic_conn_packets(const struct rn_quic_conn *c);
+
 /* ---- qlog: JSON text sequences (RFC 7464) of draft-ietf-quic-qlog-main-schema-02 ----
  *
  * An endpoint logs one connection at a time. If the connection exists already, the log has its

@@ -203,6 +203,7 @@ void mtu_lost(ngtcp2_conn *ng, const ngtcp2_rtb_entry *lost) {
   if (lost->pktlen <= BASE_BYTES || !c->confirmed || ng->local.settings.no_pmtud)
     return;
   if ((lost->flags & NGTCP2_RTB_ENTRY_FLAG_PMTUD_PROBE) != 0) {
+    c->mtu.probes_lost++;
     probe_lost(c, lost);
     return;
   }

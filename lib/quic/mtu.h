@@ -33,5 +33,6 @@ struct conn_mtu {
   uint8_t pause_s;      /* between searches */
   bool shortest;        /* for the search that begins: as in struct mtu_hint */
   uint16_t too_long;    /* the same; 0: no size is known to fail */
+  uint32_t probes_lost;
   uint16_t probes[RN_QUIC_MTU_PROBES];
 };

@@ -249,7 +249,7 @@ static int local(void *ctx, const struct rn_addr *peer, uint32_t nth, bool urgen
 
 void director_prepare(struct director *d, const struct pki *pki, uint64_t seed) {
   *d = (struct director){
-    .server_limits = { .calls = 256, .body_bytes = 1u << 20, .methods = 18, .conns = CONNS },
+    .server_limits = { .calls = 256, .body_bytes = 1u << 20, .methods = 19, .conns = CONNS },
     .server_config = { .max_request_bytes = 1u << 20, .max_item_bytes = 1u << 20 },
     .pool_params = { .limits = { .conns = 8, .peers = 8 },
                      .config = { .conns_per_peer = 1,

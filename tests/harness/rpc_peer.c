@@ -126,7 +126,7 @@ static bool check(void *ctx) {
 
 void rpc_peer_prepare(struct rpc_peer *p, const struct pki *pki, uint64_t seed) {
   *p = (struct rpc_peer){
-    .server_limits = { .calls = 256, .body_bytes = 8u << 20, .methods = 18, .conns = 64 },
+    .server_limits = { .calls = 256, .body_bytes = 8u << 20, .methods = 19, .conns = 64 },
     .server_config = { .max_request_bytes = 1u << 20, .max_item_bytes = 1u << 20 },
     .client_limits = { .calls = 256, .body_bytes = 8u << 20 },
     .max_response_bytes = 1u << 20,

@@ -1,4 +1,6 @@
-/* lib/quic/quirks/ack.c: acknowledgements and credit that may not wait (quirks.h). */
+/* lib/quic/quirks/ack.c: acknowledgements and credit that may not wait (quirks.h), and the packet
+ * numbers that will never be acknowledged. */
+#include "quic/inspect.h"
 #include "quic/quic_priv.h"
 
 #include "ngtcp2_conn.h"
@@ -9,6 +11,17 @@ void rn_quic_conn_ack(struct rn_quic_conn *c) {
     return;
   ngtcp2_acktr_immediate_ack(&c->ng->pktns.acktr);
   conn_mark_dirty(c);
+}
+
+struct rn_quic_packets rn_quic_conn_packets(const struct rn_quic_conn *c) {
+  ngtcp2_conn_info i = { 0 };
+  const bool alive = conn_info(c, &i);
+  struct rn_quic_packets p = { .sent = i.pkt_sent, .declared_lost = i.pkt_lost };
+  if (alive && c->packed == NULL) {
+    p.skipped = (uint64_t)c->ng->pktns.tx.last_pkt_num - i.pkt_sent + c->mtu.probes_lost;
+    p.missing = (uint64_t)c->ng->pktns.acktr.max_pkt_num - i.pkt_recv;
+  }
+  return p;
 }
 
 void rn_quic_stream_nudge(struct rn_quic_stream *s) {
