@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "control/config/config_load.h"
+#include "control/config/port_file.h"
 #include "sys/read_file.h"
 
 static void check_required(struct rn_config_load *l) {
@@ -50,8 +51,8 @@ static void check_with(struct rn_config_load *l, const struct rn_config *running
                      "(configuration.md) keep their values:");
 }
 
-/* running: NULL for a start. *file has the values of the text alone. */
-static int load(const char *bytes, size_t len, const struct rn_config *running,
+/* running: NULL for a start. *file has the values of the text alone. Only a node has required keys. */
+static int load(const char *bytes, size_t len, bool of_node, const struct rn_config *running,
                 struct rn_config *file, struct rn_config *out, struct rn_config_errors *errs) {
   struct rn_config_load *l = calloc(1, sizeof(*l));
   if (l == NULL)
@@ -68,7 +69,8 @@ static int load(const char *bytes, size_t len, const struct rn_config *running,
     rn_config_take_old_keys(l);
     rn_config_take_otel(l);
     default_state_file(l);
-    check_required(l);
+    if (of_node)
+      check_required(l);
     rn_config_check_keys(l);
     rn_config_check_calls(l);
     rn_config_check_balancing(l);
@@ -94,16 +96,16 @@ static int load(const char *bytes, size_t len, const struct rn_config *running,
 int rn_config_load_text(const char *name, const char *text, size_t len, struct rn_config *out,
                         struct rn_config_errors *errs) {
   rn_config_errors_start(errs, name, false);
-  return load(text, len, NULL, NULL, out, errs);
+  return load(text, len, true, NULL, NULL, out, errs);
 }
 
-static int load_fd(int fd, const char *name, const struct rn_config *running,
+static int load_fd(int fd, const char *name, bool of_node, const struct rn_config *running,
                    struct rn_config *file, struct rn_config *out, struct rn_config_errors *errs) {
   rn_config_errors_start(errs, name, running != NULL);
   size_t cap = RN_CONFIG_BYTES_MAX + 1, len = 0;
   char *text = malloc(cap);
   const int err = text != NULL && rn_sys_read(fd, text, cap, &len) == RN_OK
-                      ? load(text, len, running, file, out, errs)
+                      ? load(text, len, of_node, running, file, out, errs)
                       : unreadable(errs, errno);
   free(text);
   return err;
@@ -111,23 +113,33 @@ static int load_fd(int fd, const char *name, const struct rn_config *running,
 
 int rn_config_load_fd(int fd, const char *name, struct rn_config *out,
                       struct rn_config_errors *errs) {
-  return load_fd(fd, name, NULL, NULL, out, errs);
+  return load_fd(fd, name, true, NULL, NULL, out, errs);
 }
 
 int rn_config_reload_fd(int fd, const char *name, const struct rn_config *running,
                         struct rn_config_reload *out, struct rn_config_errors *errs) {
-  const int err = load_fd(fd, name, running, &out->file, &out->now, errs);
+  const int err = load_fd(fd, name, true, running, &out->file, &out->now, errs);
   if (err == RN_OK)
     out->warnings = *rn_config_errors_warnings(errs);
   return err;
 }
 
-int rn_config_load_file(const char *path, struct rn_config *out, struct rn_config_errors *errs) {
+static int load_file(const char *path, bool of_node, struct rn_config *out,
+                     struct rn_config_errors *errs) {
   rn_config_errors_start(errs, path, false);
   int fd = open(path, O_RDONLY | O_CLOEXEC);
   if (fd < 0)
     return unreadable(errs, errno);
-  int err = rn_config_load_fd(fd, path, out, errs);
+  int err = load_fd(fd, path, of_node, NULL, NULL, out, errs);
   close(fd);
   return err;
+}
+
+int rn_config_load_file(const char *path, struct rn_config *out, struct rn_config_errors *errs) {
+  return load_file(path, true, out, errs);
+}
+
+int rn_config_load_port_file(const char *path, struct rn_config *out,
+                             struct rn_config_errors *errs) {
+  return load_file(path, false, out, errs);
 }

@@ -8,7 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "control/config/config.h"
+#include "control/config/port_file.h"
 #include "control/host/check.h"
 #include "control/config/paths.h"
 #include "tools/ctl/rpcnetctl.h"
@@ -19,12 +19,17 @@
 /* or_port: the command also takes a port in place of the file. */
 static bool read_file(const char *path, bool or_port, struct rn_config *cfg) {
   struct rn_config_errors *errs = rn_config_errors_new();
-  const bool ok = errs != NULL && rn_config_load_file(path, cfg, errs) == RN_OK;
+  const bool ok = errs != NULL && rn_config_load_port_file(path, cfg, errs) == RN_OK;
   if (errs != NULL && !ok) {
     rn_config_errors_print(errs, stderr);
     fprintf(stderr, "rpcnetctl: name a valid configuration with --config%s\n",
             or_port ? ", or a port such as nic:ens1f0 or af_xdp:eth0" : "");
   }
+  if (ok && (cfg->tls.cert[0] == '\0' || cfg->tls.key[0] == '\0'))
+    fprintf(stderr,
+            "rpcnetctl: note: %s will do for rpcnet-bench, but a node also needs tls.cert and "
+            "tls.key\n",
+            path);
   rn_config_errors_free(errs);
   return ok;
 }
