@@ -31,11 +31,14 @@
 #define SLEEP_LEAST_NS     300000u /* few wakes: the measured programs need the cores */
 
 static const char usage[] =
-    "usage: link-emulator INTERFACE INTERFACE RTT_MS MBIT LOSS_PERCENT REORDER_PERCENT\n\n"
+    "usage: link-emulator INTERFACE INTERFACE RTT_MS MBIT LOSS_PERCENT REORDER_PERCENT "
+    "[OVERHEAD]\n\n"
     "Carries frames of up to 1,514 bytes between the interfaces, alike in each direction. The\n"
     "queue holds one bandwidth-delay product, and at least 100 full frames. A reordered frame\n"
     "comes 2 ms late, and ARP passes at once. For each line of its input, the program prints its\n"
     "counts so far as JSON. It ends with its input.\n\n"
+    "LOSS_PERCENT may be FORTH,BACK; forth is from the first interface to the second. OVERHEAD is\n"
+    "the bytes that each frame takes beyond its length: 24 on Ethernet (default 0).\n\n"
     "example: link-emulator near far 100 200 0 0\n";
 
 struct frame {
@@ -53,12 +56,15 @@ struct line {
 struct direction {
   int from_fd, to_fd;
   uint64_t free_ns; /* when the bottleneck has sent all that it has taken */
+  double loss;
+  uint64_t bytes; /* that the bottleneck has taken, with their overhead */
   struct line punctual, reordered;
 };
 
 struct link {
   uint64_t delay_ns, queue_ns;
-  double ns_per_byte, loss, reorder;
+  double ns_per_byte, reorder;
+  size_t overhead_bytes;
   struct rn_rng rng;
   uint64_t frames, lost, dropped, sent;
   uint64_t missed;    /* frames that this program lost, and not the link that it emulates */
@@ -78,7 +84,7 @@ static void admit(struct link *l, struct direction *d, const uint8_t *bytes, siz
   }
   struct line *line = happens(l, l->reorder) ? &d->reordered : &d->punctual;
   l->frames++;
-  if (happens(l, l->loss)) {
+  if (happens(l, d->loss)) {
     l->lost++;
   } else if (d->free_ns > at_ns + l->queue_ns) {
     l->dropped++;
@@ -86,8 +92,9 @@ static void admit(struct link *l, struct direction *d, const uint8_t *bytes, siz
     l->missed++;
   } else {
     struct frame *f = &line->frames[line->tail++ % LINE_FRAMES];
-    d->free_ns =
-        (d->free_ns > at_ns ? d->free_ns : at_ns) + (uint64_t)((double)len * l->ns_per_byte);
+    d->free_ns = (d->free_ns > at_ns ? d->free_ns : at_ns) +
+                 (uint64_t)((double)(len + l->overhead_bytes) * l->ns_per_byte);
+    d->bytes += len + l->overhead_bytes;
     f->due_ns = d->free_ns + l->delay_ns + (line == &d->reordered ? REORDER_NS : 0);
     f->len = len;
     memcpy(f->bytes, bytes, len);
@@ -148,8 +155,10 @@ static void print_counts(struct link *l) {
     l->missed += kernel.tp_drops;
   }
   printf("{\"frames\": %" PRIu64 ", \"lost\": %" PRIu64 ", \"dropped\": %" PRIu64
-         ", \"missed\": %" PRIu64 ", \"sent\": %" PRIu64 ", \"behind_ns\": %" PRIu64 "}\n",
-         l->frames, l->lost, l->dropped, l->missed, l->sent, l->behind_ns);
+         ", \"missed\": %" PRIu64 ", \"sent\": %" PRIu64 ", \"behind_ns\": %" PRIu64
+         ", \"bytes_forth\": %" PRIu64 ", \"bytes_back\": %" PRIu64 "}\n",
+         l->frames, l->lost, l->dropped, l->missed, l->sent, l->behind_ns, l->directions[0].bytes,
+         l->directions[1].bytes);
   fflush(stdout);
 }
 
@@ -210,14 +219,18 @@ static double number(const char *what, const char *text, double low, double high
 
 int main(int argc, char **argv) {
   static struct link l;
-  if (argc != 7) {
+  if (argc != 7 && argc != 8) {
     const bool asked = argc == 2 && strcmp(argv[1], "--help") == 0;
     fputs(usage, asked ? stdout : stderr);
     return asked ? 0 : 2;
   }
   l.delay_ns = (uint64_t)(number("RTT_MS", argv[3], 1, 1000) * 1e6 / 2);
   l.ns_per_byte = 8e3 / number("MBIT", argv[4], 1, 1000);
-  l.loss = number("LOSS_PERCENT", argv[5], 0, 100) / 100;
+  char *back = argv[5];
+  const char *forth = strsep(&back, ",");
+  l.directions[0].loss = number("LOSS_PERCENT", forth, 0, 100) / 100;
+  l.directions[1].loss = number("LOSS_PERCENT", back != NULL ? back : forth, 0, 100) / 100;
+  l.overhead_bytes = argc == 8 ? (size_t)number("OVERHEAD", argv[7], 0, 1000) : 0;
   l.reorder = number("REORDER_PERCENT", argv[6], 0, 100) / 100;
   const uint64_t least_ns = (uint64_t)(l.ns_per_byte * QUEUE_LEAST_FRAMES * ETH_FRAME_LEN);
   l.queue_ns = 2 * l.delay_ns > least_ns ? 2 * l.delay_ns : least_ns;
