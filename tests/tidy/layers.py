@@ -56,7 +56,7 @@ OF_CONTROL = {
     "tools/ctl": {"config", "shared", "host"},
     "tools/docgen": {"config"},
     "gateway": {"shared/lookup_calls.h"},
-    "tools/bench": {"supervisor/port_attach.h"},
+    "tools/bench": {"config/port_file.h", "supervisor/port_attach.h"},
     "tools/port_test": {"config", "supervisor/port_attach.h"},
 }
 # The core of rpcnet-control. In struct rn_node, the members after FEATURE_STATE are not its own.

@@ -6,6 +6,8 @@
  *   library.c    calls in a closed loop or on a schedule, with the public library
  *   handshake.c  connections that are made and closed again
  *   capacity.c   the highest load that the server sustains: runs the trials of search.c
+ *   line_rate.c  the highest load within a loss ratio, for each payload: see line_rate.h
+ *   traffic.c    bits, frames and loss on the wire; census.c counts the loss at both ends
  *   setup.c      a client and the params from the options
  *   report.c     progress, table, JSON; report_capacity.c does it for capacity.c
  *   port.c       datagrams over a DPDK port instead of a UDP socket */
@@ -17,9 +19,12 @@
 #include "client/socket/client.h"
 #include "client/socket/congestion.h"
 #include "quic/close_text.h"
+#include "traffic.h"
 #include "util/hist.h"
 
-#define BENCH_WHY_BYTES 768 /* room for any error and what it is about */
+#define BENCH_PAYLOADS_MAX 16u
+#define BENCH_LOSSES_MAX   4u
+#define BENCH_WHY_BYTES    768 /* room for any error and what it is about */
 /* The text that every report prints if a faster client might have measured more. */
 #define BENCH_CLIENT_LIMIT "this client was the limit"
 
@@ -64,14 +69,29 @@ struct bench_options {
   bool is_dev;                      /* the server is this user's rpcnetd --dev */
   const char *cert_file, *key_file; /* both or neither: for servers that ask for a certificate */
   const char *method;
-  const char *port;         /* DRIVER:DEVICE; NULL: a UDP socket */
-  struct bench_port *queue; /* this thread's queue of the port */
-  uint32_t mtu;             /* of the port; 0: its default */
-  bool own_ports;           /* each connection has a UDP port of its own */
+  const char *port_text, *config_file; /* --port, --config */
+  const struct rn_config *port;        /* from either of them; NULL: UDP sockets */
+  struct bench_port *queue;            /* this thread's queue of the port */
+  struct bench_flow *flows;            /* this thread's connections */
+  uint32_t mtu;                        /* of the port; 0: its default */
+  bool shares_port;                    /* --shared-port */
+  bool own_ports;                      /* each connection has a UDP port of its own */
+  bool counters;                       /* both ends count their packets: census.h */
+  double link_speed;                   /* --link-speed in bit/s; 0: not given */
+  /* bench_crew_open sets these three: */
+  struct bench_link link;
+  bool pinned;
+  int32_t cpus[BENCH_LCORES_MAX]; /* of each thread, if they are pinned */
   uint32_t cores;
-  uint32_t connections; /* over all cores */
-  uint32_t outstanding; /* per connection; stream: items sent ahead of the answers */
-  uint32_t payload_bytes;
+  uint32_t connections;   /* over all cores */
+  uint32_t outstanding;   /* per connection; stream: items sent ahead of the answers */
+  uint32_t payload_bytes; /* the largest of payloads */
+  uint32_t payloads[BENCH_PAYLOADS_MAX], payload_count;
+  /* The search for NDR and PDR, if loss_count is not 0: */
+  uint32_t loss_count;
+  double losses_pct[BENCH_LOSSES_MAX]; /* in rising order */
+  double confirm_s, width_pct;
+  const char *report;    /* the name of its files, without their endings; may be NULL */
   uint32_t beside_bytes; /* size of the calls that run beside the measured ones; 0: none */
   double duration_s, warmup_s;
   double time_s;     /* capacity: time limit for the whole search */
@@ -98,12 +118,17 @@ struct bench_result {
   double seconds;
   double client_cpu_s;
   double client_idle_s; /* time in which the client's threads had nothing to do, asleep or not */
+  double busiest_pct;   /* share of the time in which the busiest thread had work */
+  double drain_s;       /* from the end of the measured time to the last response */
+  struct bench_traffic traffic;
   char first_error[BENCH_WHY_BYTES];
   bool lost; /* no new connections come up: first_error says why */
   /* Only in runs with every_call: */
   uint64_t due; /* calls that were due in the second half of the time */
   /* Calls that wait for an answer at the end of that half, minus those at its beginning. */
   int64_t behind;
+  /* The least number of waiting calls in the last tenth of the time, minus that in the first. */
+  int64_t backlog_growth;
   /* How much of the calls' time the client itself caused; both are sums over the calls. client_ns:
    * an estimate of how long due calls and arrived answers waited until the client looked for them.
    * call_ns: from sending a call to reading its answer. */
@@ -118,6 +143,7 @@ struct bench_part {
    * counts, even if it has to wait for room or is answered after the end. False: the rate is the
    * same all the time, and calls that find no room are late. */
   bool every_call;
+  uint32_t payload_bytes;
   struct bench_result *r;
   _Atomic uint64_t calls, errors; /* so far, to show progress */
 };
@@ -128,6 +154,7 @@ struct bench_load {
   int (*open)(const struct bench_options *o, void **load, char *why, size_t why_bytes);
   void (*idle)(void *load); /* for 2 ms at most */
   void (*run)(void *load, struct bench_part *part);
+  void (*count)(void *load); /* census_take for o->flows; may be NULL */
   void (*close)(void *load);
 };
 extern const struct bench_load bench_calls;

@@ -35,9 +35,11 @@ static struct search_trial judge(const struct bench_options *o, const struct ben
 /* per_s: 0 for a closed loop. */
 static void run_trial(struct bench_crew *crew, const struct bench_options *o,
                       const struct capacity *c, double per_s, struct bench_result *r) {
-  const struct bench_run run = {
-    .warmup_s = o->warmup_s, .duration_s = c->trial_s, .rate_per_s = per_s, .every_call = per_s > 0
-  };
+  const struct bench_run run = { .warmup_s = o->warmup_s,
+                                 .duration_s = c->trial_s,
+                                 .rate_per_s = per_s,
+                                 .payload_bytes = o->payload_bytes,
+                                 .every_call = per_s > 0 };
   bench_crew_run(crew, &run, r);
 }
 
@@ -67,6 +69,10 @@ static int search_load(struct bench_crew *crew, const struct bench_options *o, u
     run_trial(crew, o, c, per_s, r);
     const struct search_trial t = judge(o, r);
     search_add(search, &t);
+    if (!t.bad[SEARCH_NO_FAILURE] && per_s > c->best[1].per_s) {
+      c->best[1] = c->best[0];
+      c->best[per_s <= c->best[0].per_s] = (struct capacity_best){ per_s, r->traffic };
+    }
     report_trial(o, search->trials, per_s, r, &t);
   }
   return r->lost ? RN_ERR_CLOSED : RN_OK;
@@ -94,7 +100,7 @@ static void measure_latencies(struct bench_crew *crew, const struct bench_option
   }
 }
 
-int bench_capacity(const struct bench_options *o, char *why, size_t why_bytes) {
+int bench_capacity(struct bench_options *o, char *why, size_t why_bytes) {
   struct bench_crew *crew = NULL;
   const double least_s = TRIALS_LEAST * (o->warmup_s + o->duration_s);
   if (o->time_s < least_s) {

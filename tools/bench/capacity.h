@@ -14,6 +14,11 @@ struct capacity_latency {
 struct capacity {
   struct search_result found[SEARCH_GOAL_COUNT]; /* the highest load for each goal */
   struct capacity_latency at[CAPACITY_SHARES];
+  /* The two highest loads without a failed call. The second one is the result. */
+  struct capacity_best {
+    double per_s;
+    struct bench_traffic traffic;
+  } best[2];
   double lowest_per_s; /* no smaller load was tried */
   double trial_s;      /* measured time of a trial */
   uint32_t trials;     /* of the search */
@@ -23,7 +28,7 @@ struct capacity {
 
 /* Searches for the highest load, measures latencies below it, and prints both. RN_OK, or an error
  * with why. */
-int bench_capacity(const struct bench_options *o, char *why, size_t why_bytes);
+int bench_capacity(struct bench_options *o, char *why, size_t why_bytes);
 
 /* report_capacity.c: print one trial, and the result. */
 void report_trial(const struct bench_options *o, uint32_t number, double per_s,

@@ -1,5 +1,6 @@
 /* tools/bench/engine.c: the load. */
 #include "bench.h"
+#include "census.h"
 #include "schedule.h"
 #include "util/err.h"
 
@@ -10,6 +11,7 @@
 
 #define NS_PER_S     UINT64_C(1000000000)
 #define CONNECT_NS   (15 * NS_PER_S)
+#define CENSUS_NS    (30 * NS_PER_S)
 #define DRAIN_NS     (5 * NS_PER_S)
 #define IDLE_WAIT_NS UINT64_C(2000000)
 /* With more handshakes at a time, this thread would read answers so late that it repeats its first
@@ -23,6 +25,7 @@ struct conn {
   struct engine *e;
   struct rn_quic_conn *quic;
   uint32_t in_flight, beside_in_flight;
+  double credit; /* open loop: grows by its weight in each round; a call costs 1 */
   uint64_t dialled_ns, ready_ns;
   struct call *idle; /* calls not in flight, linked */
   /* streaming: items come back in order, so a ring of send times is enough */
@@ -128,7 +131,7 @@ static bool send_call(struct conn *c, uint64_t start_ns) {
     return false;
   k->start_ns = start_ns;
   k->sent_ns = e->now_ns;
-  const struct rn_quic_loan params = { .data = e->payload, .len = e->o->payload_bytes };
+  const struct rn_quic_loan params = { .data = e->payload, .len = e->part->payload_bytes };
   if (rn_rpc_client_call_with(rn_client_rpc(e->client), c->quic, e->o->method, e->context, &params,
                               e->o->timeout_ns, on_done, k, NULL) != RN_OK)
     return false;
@@ -171,7 +174,15 @@ static void top_up_beside(struct engine *e) {
   }
 }
 
+/* Weighted round robin. It ends within a round, because the highest weight is 1. */
+static void skip_to_next_turn(struct engine *e) {
+  while ((e->conns[e->next_conn].credit += e->o->flows[e->next_conn].weight) < 1)
+    e->next_conn = (e->next_conn + 1) % e->o->connections;
+  e->conns[e->next_conn].credit -= 1;
+}
+
 static bool send_anywhere(struct engine *e, uint64_t start_ns) {
+  skip_to_next_turn(e);
   for (uint32_t tries = 0; tries < e->o->connections; tries++) {
     struct conn *c = &e->conns[e->next_conn];
     e->next_conn = (e->next_conn + 1) % e->o->connections;
@@ -255,7 +266,7 @@ static void on_ready(void *user, struct rn_quic_conn *quic) {
 static void on_closed(void *user, struct rn_quic_conn *quic, const struct rn_quic_close *why) {
   struct engine *e = user;
   struct conn *c = rn_quic_conn_user(quic);
-  c->quic = NULL;
+  c->quic = e->o->flows[c - e->conns].quic = NULL;
   if (e->lost++ == 0)
     rn_quic_close_text(why, e->first_loss, sizeof(e->first_loss));
 }
@@ -300,6 +311,7 @@ static int dial(struct engine *e, char *why, size_t why_bytes) {
       return err;
     }
     rn_quic_conn_set_user(c->quic, c);
+    e->o->flows[i].quic = c->quic;
     rn_client_step(e->client, 0);
     while (i >= DIALS_AT_ONCE && is_dialling(&e->conns[i - DIALS_AT_ONCE]) &&
            rn_client_now() < give_up)
@@ -380,18 +392,31 @@ static int64_t waiting_calls(const struct engine *e, uint64_t at_ns) {
   return (int64_t)schedule_due(&e->schedule, at_ns) - (int64_t)e->done;
 }
 
+/* A pause of either end makes calls wait for a moment. Only a backlog that stays shows overload. */
+static void note_backlog(const struct engine *e, int64_t *least) {
+  const int64_t waiting = waiting_calls(e, e->now_ns);
+  *least = waiting < *least ? waiting : *least;
+}
+
 static void run_load(struct engine *e) {
   struct bench_part *p = e->part;
   const uint64_t half_ns = p->measure_ns + (p->end_ns - p->measure_ns) / 2;
-  int64_t waiting = 0;
+  const uint64_t tenth_ns = (p->end_ns - p->measure_ns) / 10;
+  int64_t waiting = 0, first_backlog = INT64_MAX, last_backlog = INT64_MAX;
   double cpu = -1;
   bool second_half = false;
   for (; e->now_ns < p->end_ns && e->lost == 0; e->now_ns = rn_client_now()) {
+    if (cpu < 0 && e->now_ns >= p->measure_ns) {
+      cpu = bench_cpu_seconds();
+      traffic_mark(&e->r->traffic, e->client);
+    }
     one_turn(e);
     atomic_store_explicit(&p->calls, e->r->calls, memory_order_relaxed);
     atomic_store_explicit(&p->errors, e->r->errors, memory_order_relaxed);
-    if (cpu < 0 && e->now_ns >= p->measure_ns)
-      cpu = bench_cpu_seconds();
+    if (p->every_call && cpu >= 0 && e->now_ns < p->measure_ns + tenth_ns)
+      note_backlog(e, &first_backlog);
+    if (p->every_call && e->now_ns >= p->end_ns - tenth_ns)
+      note_backlog(e, &last_backlog);
     if (p->every_call && !second_half && e->now_ns >= half_ns) {
       second_half = true;
       waiting = waiting_calls(e, e->now_ns);
@@ -400,7 +425,11 @@ static void run_load(struct engine *e) {
   uint64_t end_ns = e->now_ns < p->end_ns ? e->now_ns : p->end_ns;
   e->r->client_cpu_s = cpu < 0 ? 0 : bench_cpu_seconds() - cpu;
   e->r->seconds = end_ns > p->measure_ns ? (double)(end_ns - p->measure_ns) / 1e9 : 0;
+  if (cpu >= 0)
+    traffic_mark(&e->r->traffic, e->client);
   if (p->every_call) {
+    note_backlog(e, &last_backlog);
+    e->r->backlog_growth = last_backlog - (first_backlog < INT64_MAX ? first_backlog : 0);
     e->r->due = schedule_due(&e->schedule, p->end_ns) - schedule_due(&e->schedule, half_ns);
     e->r->behind = waiting_calls(e, end_ns) - waiting;
   }
@@ -412,6 +441,7 @@ static void drain(struct engine *e) {
   const struct bench_part *p = e->part;
   e->stopping = true;
   if (p->every_call) {
+    (void)send_due(e); /* the last turn may have been long */
     for (uint64_t at; (at = schedule_at(&e->schedule, e->scheduled)) < p->end_ns; e->scheduled++) {
       if (measuring(e, at))
         rn_hist_add(&e->r->latency, e->now_ns > at ? e->now_ns - at : 0);
@@ -421,7 +451,8 @@ static void drain(struct engine *e) {
     if (e->conns[i].stream != NULL)
       rn_rpc_client_send_end(e->conns[i].stream);
   }
-  uint64_t until = rn_client_now() + DRAIN_NS;
+  /* Where loss is judged, no call may be left for the next trial. */
+  uint64_t until = rn_client_now() + DRAIN_NS + (e->o->loss_count > 0 ? e->o->timeout_ns : 0);
   while (rn_rpc_client_calls(rn_client_rpc(e->client)) > 0 && e->lost == 0 &&
          rn_client_now() < until)
     rn_client_step(e->client, IDLE_WAIT_NS);
@@ -431,12 +462,26 @@ static void drain(struct engine *e) {
   }
 }
 
+/* Like traffic_mark, for what QUIC has declared lost. */
+static void mark_losses(struct engine *e) {
+  struct bench_way *tx = &e->r->traffic.way[BENCH_TX];
+  uint64_t packets = 0, lost = 0;
+  for (uint32_t i = 0; i < e->o->connections && e->conns[i].quic != NULL; i++) {
+    const struct rn_quic_packets of = rn_quic_conn_packets(e->conns[i].quic);
+    packets += of.sent;
+    lost += of.declared_lost;
+  }
+  tx->packets = packets > tx->packets ? packets - tx->packets : 0;
+  tx->lost = lost > tx->lost ? lost - tx->lost : 0;
+}
+
 static void run(void *load, struct bench_part *p) {
   struct engine *e = load;
   e->part = p;
   e->r = p->r;
   e->scheduled = e->done = 0;
   e->unseen_ns2 = 0;
+  mark_losses(e);
   if (p->rate_per_s > 0)
     e->schedule =
         schedule_make(p->start_ns, p->every_call ? p->measure_ns - p->start_ns : 0, p->rate_per_s);
@@ -448,6 +493,8 @@ static void run(void *load, struct bench_part *p) {
   e->stopping = e->all_in_flight = false;
   run_load(e);
   drain(e);
+  e->r->drain_s = fmax(0, ((double)rn_client_now() - (double)p->end_ns) / 1e9);
+  mark_losses(e);
   if (e->lost == 0)
     return;
   e->r->errors++;
@@ -484,6 +531,11 @@ static int start_work(struct engine *e, char *why, size_t why_bytes) {
 }
 
 static void idle(void *load) { rn_client_step(((struct engine *)load)->client, IDLE_WAIT_NS); }
+
+static void count(void *load) {
+  struct engine *e = load;
+  census_take(e->client, e->o->flows, e->o->connections, CENSUS_NS);
+}
 
 static void close_all(void *load) {
   struct engine *e = load;
@@ -533,5 +585,5 @@ static int open_all(const struct bench_options *o, void **load, char *why, size_
 }
 
 const struct bench_load bench_calls = {
-  .open = open_all, .idle = idle, .run = run, .close = close_all
+  .open = open_all, .idle = idle, .run = run, .count = count, .close = close_all
 };

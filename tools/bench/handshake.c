@@ -1,6 +1,7 @@
 /* tools/bench/handshake.c: connections that are made and closed again, a fixed number at a time;
  * with --rate, at that rate. With --call, each makes one call. */
 #include "bench.h"
+#include "quic/inspect.h"
 #include "schedule.h"
 #include "util/err.h"
 
@@ -107,12 +108,15 @@ static void close_if_done(struct handshake *h) {
   if (h->quic == NULL || !rn_quic_conn_is_ready(h->quic) || !rn_quic_conn_is_confirmed(h->quic) ||
       h->calling || rn_quic_conn_awaits_ticket(h->quic))
     return;
+  const struct rn_quic_packets packets = rn_quic_conn_packets(h->quic);
   rn_quic_conn_close(h->quic, 0);
   d->any_confirmed = true;
   if (h->failed || !measuring(d, rn_client_now()))
     return;
   struct bench_result *r = d->part->r;
   r->calls++;
+  r->traffic.way[BENCH_TX].packets += packets.sent;
+  r->traffic.way[BENCH_TX].lost += packets.declared_lost;
   r->resumed += h->resumed;
   r->early += h->early;
   rn_hist_add(&r->latency, (d->o->call ? h->answered_ns : h->ready_ns) - h->dialled_ns);
@@ -153,9 +157,13 @@ static void run(void *load, struct bench_part *p) {
       close_if_done(&d->all[i]);
     atomic_store_explicit(&p->calls, p->r->calls, memory_order_relaxed);
     atomic_store_explicit(&p->errors, p->r->errors, memory_order_relaxed);
-    if (cpu < 0 && now >= p->measure_ns)
+    if (cpu < 0 && now >= p->measure_ns) {
       cpu = bench_cpu_seconds();
+      traffic_mark(&p->r->traffic, d->client);
+    }
   }
+  if (cpu >= 0)
+    traffic_mark(&p->r->traffic, d->client);
   p->r->client_cpu_s = bench_cpu_seconds() - cpu;
   p->r->seconds = (double)(p->end_ns - p->measure_ns) / 1e9;
   p->r->lost = d->refusal[0] != '\0';

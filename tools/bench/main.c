@@ -1,6 +1,9 @@
 /* tools/bench/main.c: the options of rpcnet-bench. */
 #include "capacity.h"
+#include "config/table.h"
+#include "control/config/port_file.h"
 #include "crew.h"
+#include "line_rate.h"
 #include "port.h"
 #include "sys/dev.h"
 #include "sys/resolve.h"
@@ -8,15 +11,17 @@
 
 #include <argp.h>
 #include <errno.h>
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <time.h>
 
-#define EXIT_RUNTIME 1
-#define EXIT_USAGE   2
-#define SPARE_FILES  16u /* for each thread, besides the sockets of connections */
-#define CUE_MAX_S    3600
+#define EXIT_RUNTIME     1
+#define EXIT_USAGE       2
+#define SPARE_FILES      16u /* for each thread, besides the sockets of connections */
+#define CUE_MAX_S        3600
+#define LOSS_CONNECTIONS 64u /* enough to reach each lcore of a node */
 
 const char *argp_program_version = "rpcnet-bench " RN_VERSION;
 
@@ -47,13 +52,20 @@ enum {
   OPT_BESIDE,
   OPT_CONTEXT,
   OPT_CONGESTION,
-  OPT_CUE
+  OPT_CUE,
+  OPT_CONFIG,
+  OPT_COUNTERS,
+  OPT_LINK_SPEED,
+  OPT_LOSS,
+  OPT_CONFIRM,
+  OPT_WIDTH,
+  OPT_REPORT
 };
 
 static const struct argp_option options[] = {
   { "connections", 'c', "N", 0,
-    "connections over all cores (default 1 for each). Each has a UDP port of its own, except with "
-    "--port",
+    "connections over all cores (default 1 for each; 64 with --loss). Each has a UDP port of its "
+    "own; a DPDK port has 64 of them",
     0 },
   { "shared-port", OPT_SHARED_PORT, NULL, 0,
     "the connections of a thread share one UDP port, which costs both ends less than real clients "
@@ -63,9 +75,10 @@ static const struct argp_option options[] = {
   { "outstanding", 'o', "N", 0,
     "calls in flight on each connection; with --stream, items sent ahead of the answers "
     "(throughput 64, latency 1, load and "
-    "capacity 1024)",
+    "capacity 1024, with --loss 256)",
     0 },
-  { "payload", 'p', "BYTES", 0, "size of the params (default 32)", 0 },
+  { "payload", 'p', "BYTES", 0,
+    "size of the params (default 32); with --loss, a list such as 32,1000,65536", 0 },
   { "beside", OPT_BESIDE, "BYTES", 0,
     "each connection also keeps 4 calls of this size in flight, which count in neither rate nor "
     "latency",
@@ -79,10 +92,10 @@ static const struct argp_option options[] = {
     "congestion controller for what the client sends: " RN_CONGESTION_NAMES " (default cubic)", 0 },
   { "duration", 'd', "SECONDS", 0,
     "measured time (default 10). With capacity it is the time of one trial (default 0.1, or up to "
-    "1 to fit 1,000 calls)",
+    "1 to fit 1,000 calls; 1 with --loss)",
     0 },
   { "warmup", OPT_WARMUP, "SECONDS", 0,
-    "warm-up before the measured time (default 1; capacity 0.05)", 0 },
+    "warm-up before the measured time (default 1; capacity 0.05, with --loss 0.2)", 0 },
   { "cue", OPT_CUE, NULL, 0,
     "for scripts that start several clients together: print \"connected\", read a Unix time in "
     "seconds from standard input, and warm up until then",
@@ -92,9 +105,30 @@ static const struct argp_option options[] = {
     "open loop: calls offered per second, whose latency counts from the intended time; with "
     "handshake, new connections per second",
     0 },
-  { "p99", OPT_P99, "MS", 0, "capacity: highest p99 of the latency that is allowed (default 1)",
+  { "p99", OPT_P99, "MS", 0,
+    "capacity: highest p99 of the latency that is allowed (default 1; none with --loss)", 0 },
+  { "time", OPT_TIME, "SECONDS", 0,
+    "capacity: time limit of the search (default 20; none with --loss)", 0 },
+  { "loss", OPT_LOSS, "PERCENT,...", 0,
+    "capacity: find the highest rate at which at most this share of the packets is lost. 0,0.5 "
+    "gives NDR and PDR, and is the default with --confirm, --width, --report or several payloads",
     0 },
-  { "time", OPT_TIME, "SECONDS", 0, "capacity: time limit of the search (default 20)", 0 },
+  { "confirm", OPT_CONFIRM, "SECONDS", 0,
+    "--loss: length of the trial that a result must pass (default 60)", 0 },
+  { "width", OPT_WIDTH, "PERCENT", 0,
+    "--loss: greatest distance between a result and a rate that failed (default 0.5)", 0 },
+  { "report", OPT_REPORT, "NAME", 0,
+    "--loss: also write the table to NAME.txt, JSON to NAME.json, and a plot to NAME.svg", 0 },
+  { "link-speed", OPT_LINK_SPEED, "RATE", 0,
+    "bits a second of the link, such as 100M or 25G (default: that of the slower card)", 0 },
+  { "counters", OPT_COUNTERS, NULL, 0,
+    "ask the node for its counters, to report the loss in both directions and the load of its "
+    "lcores. On with --port, --config, --link-speed and --loss",
+    0 },
+  { "config", OPT_CONFIG, "FILE", 0,
+    "like --port, from the sections port, lcores and memory of a node's configuration: with "
+    "routes, VLAN, bond, and a thread for each lcore on its core",
+    0 },
   { "stream", OPT_STREAM, NULL, 0, "one streaming call per connection; items are counted", 0 },
   { "timeout", OPT_TIMEOUT, "SECONDS", 0, "how long a call may take, or the next item (default 30)",
     0 },
@@ -150,7 +184,8 @@ static const char doc[] =
     "load        calls on a schedule (--rate)\n"
     "handshake   --connections at a time are made and closed again, at most --rate a second\n"
     "capacity    the highest load that two short trials sustained with no failed\n"
-    "            call, and with p99 below --p99; ends within --time\n\n"
+    "            call, and with p99 below --p99; ends within --time.\n"
+    "            With --loss: the highest load within a packet loss (NDR, PDR)\n\n"
     "Example: rpcnet-bench throughput 172.28.80.10:8080 --connections 4 --outstanding 64 "
     "--duration 10";
 
@@ -159,9 +194,62 @@ static double number(struct argp_state *state, const char *what, const char *arg
   char *end;
   errno = 0;
   double v = strtod(arg, &end);
-  if (errno != 0 || *arg == '\0' || *end != '\0' || v < low || v > high)
+  if (errno != 0 || *arg == '\0' || *end != '\0' || !(v >= low && v <= high))
     argp_error(state, "%s: \"%s\" is not a number from %.10g to %.10g", what, arg, low, high);
   return v;
+}
+
+/* Reads different numbers from 0 to high, with commas between them. Returns how many. */
+static uint32_t numbers(struct argp_state *state, const char *what, const char *arg, double high,
+                        double *out, uint32_t most) {
+  for (uint32_t count = 0; count < most; arg++) {
+    char word[64];
+    const size_t len = strcspn(arg, ",");
+    snprintf(word, sizeof(word), "%.*s", (int)len, arg);
+    out[count] = number(state, what, word, 0, high);
+    for (uint32_t i = 0; i < count; i++) {
+      if (out[i] == out[count])
+        argp_error(state, "%s: %s is given twice", what, word);
+    }
+    count++;
+    arg += len;
+    if (*arg == '\0')
+      return count;
+  }
+  argp_error(state, "%s takes at most %u values", what, most);
+  return 0;
+}
+
+static void take_payloads(struct bench_options *o, const char *arg, struct argp_state *state) {
+  double sizes[BENCH_PAYLOADS_MAX];
+  o->payload_count = numbers(state, "--payload", arg, 16u << 20, sizes, BENCH_PAYLOADS_MAX);
+  o->payload_bytes = 0;
+  for (uint32_t i = 0; i < o->payload_count; i++) {
+    o->payloads[i] = (uint32_t)sizes[i];
+    o->payload_bytes = (uint32_t)fmax(o->payload_bytes, sizes[i]);
+  }
+}
+
+static int by_value(const void *a, const void *b) {
+  return *(const double *)a < *(const double *)b ? -1 : 1;
+}
+
+/* A number without a unit is refused: some programs mean bit/s by it, and others Mbit/s. */
+static double link_speed_of(const char *arg, struct argp_state *state) {
+  static const char *const endings[] = { "", "b", "bit", "bps", "b/s", "bit/s" };
+  char *unit;
+  double speed = strtod(arg, &unit);
+  unit += *unit == ' ';
+  speed *= *unit == 'G' || *unit == 'g' ? 1e9 : *unit == 'M' || *unit == 'm' ? 1e6 : 0;
+  for (size_t i = 0; speed >= 1e3 && speed <= 1e13 && i < sizeof(endings) / sizeof(*endings); i++) {
+    if (strcmp(unit + 1, endings[i]) == 0)
+      return speed;
+  }
+  argp_error(
+      state,
+      "--link-speed: \"%s\" is not a number of bits a second with M or G, such as 100M or 25G",
+      arg);
+  return 0;
 }
 
 static enum bench_library library_of(const char *arg, struct argp_state *state) {
@@ -178,7 +266,7 @@ static enum bench_library library_of(const char *arg, struct argp_state *state) 
 static enum bench_library default_library(const struct bench_options *o) {
   if (o->cluster)
     return BENCH_LOOP;
-  const bool can_block = !o->stream && o->beside_bytes == 0 && o->port == NULL &&
+  const bool can_block = !o->stream && o->beside_bytes == 0 && !o->counters &&
                          o->connections <= o->cores && o->outstanding <= 1;
   return o->mode == BENCH_LATENCY && can_block ? BENCH_BLOCKING : BENCH_NO_LIBRARY;
 }
@@ -201,6 +289,45 @@ static void take_target(struct bench_options *o, const char *arg, struct argp_st
     o->server_name = target.name;
 }
 
+static void read_config(struct bench_options *o, struct rn_config *cfg, struct argp_state *state) {
+  if (o->port_text != NULL || o->mtu != 0)
+    argp_error(state, "--config has the port and its MTU: leave out --port and --mtu");
+  struct rn_config_errors *errs = rn_config_errors_new();
+  const bool ok = errs != NULL && rn_config_load_port_file(o->config_file, cfg, errs) == RN_OK;
+  if (errs != NULL && !ok)
+    rn_config_errors_print(errs, stderr);
+  rn_config_errors_free(errs);
+  if (!ok)
+    exit(EXIT_USAGE);
+  if (cfg->port.driver == RN_CONFIG_DRIVER_udp || cfg->port.driver == RN_CONFIG_DRIVER_null)
+    argp_error(
+        state,
+        "--config needs a port.driver that sends frames; for UDP sockets, leave out --config");
+  if (o->cores == 0)
+    o->cores = cfg->lcores.count;
+  if (cfg->lcores.cores_count == 0 || rn_config_cores_are_auto(&cfg->lcores))
+    return;
+  if (o->cores > cfg->lcores.cores_count)
+    argp_error(state, "--cores %u is more than the %u of lcores.cores", o->cores,
+               cfg->lcores.cores_count);
+  cfg->lcores.cores_count = o->cores;
+}
+
+/* Sets o->port and o->cores. */
+static void take_port(struct bench_options *o, struct argp_state *state) {
+  static struct rn_config cfg;
+  char why[BENCH_WHY_BYTES];
+  if (o->config_file != NULL)
+    read_config(o, &cfg, state);
+  if (o->cores == 0)
+    o->cores = 1;
+  if (o->port_text != NULL &&
+      bench_port_parse(o->port_text, o->mtu, o->cores, &cfg, why, sizeof(why)) != RN_OK)
+    argp_failure(state, EXIT_RUNTIME, 0, "%s", why);
+  o->port = o->config_file != NULL || o->port_text != NULL ? &cfg : NULL;
+  o->counters |= o->port != NULL || o->link_speed > 0;
+}
+
 static error_t positional(struct bench_options *o, char *arg, struct argp_state *state) {
   static const char *const modes[BENCH_MODE_COUNT] = { "throughput", "latency", "load", "handshake",
                                                        "capacity" };
@@ -216,6 +343,7 @@ static error_t positional(struct bench_options *o, char *arg, struct argp_state 
                arg);
   }
   if (state->arg_num == 1) { /* argp has read all options by now */
+    take_port(o, state);
     if (!o->library_given)
       o->library = default_library(o);
     take_target(o, arg, state);
@@ -277,13 +405,45 @@ static void check_library(const struct bench_options *o, struct argp_state *stat
     return;
   if (o->mode == BENCH_HANDSHAKE || o->mode == BENCH_CAPACITY)
     argp_error(state, "%s goes with throughput, latency and load", option);
-  if (o->stream || o->port != NULL)
-    argp_error(state, "%s does not go with %s", option, o->stream ? "--stream" : "--port");
+  if (o->stream || o->counters)
+    argp_error(state, "%s does not go with %s", option,
+               o->stream ? "--stream" : "--port, --config, --link-speed or --counters");
   if (o->connections > o->cores)
     argp_error(state, "%s has one client for each of --cores: leave out --connections", option);
   if (o->library == BENCH_BLOCKING && o->outstanding > 1)
     argp_error(state, "--library blocking makes one call at a time on each of --cores: leave out "
                       "--outstanding");
+}
+
+/* Checks the options of the search for NDR and PDR, and sets its defaults. */
+static void settle_loss(struct bench_options *o, struct argp_state *state) {
+  if (o->loss_count == 0 &&
+      (o->confirm_s > 0 || o->width_pct > 0 || o->report != NULL || o->payload_count > 1))
+    o->loss_count = numbers(state, "--loss", "0,0.5", 1, o->losses_pct, BENCH_LOSSES_MAX);
+  if (o->loss_count == 0)
+    return;
+  if (o->mode != BENCH_CAPACITY)
+    argp_error(state, "--loss, --confirm, --width, --report and several payloads go with capacity");
+  qsort(o->losses_pct, o->loss_count, sizeof(o->losses_pct[0]), by_value);
+  o->counters = true;
+  if (o->confirm_s == 0)
+    o->confirm_s = fmax(60, o->duration_s);
+  if (o->duration_s < 0)
+    o->duration_s = fmin(1, o->confirm_s);
+  if (o->warmup_s < 0)
+    o->warmup_s = 0.2;
+  if (o->width_pct == 0)
+    o->width_pct = 0.5;
+  if (o->connections == 0 && o->cores < LOSS_CONNECTIONS)
+    o->connections = LOSS_CONNECTIONS;
+  if (o->outstanding == 0)
+    o->outstanding = 256;
+  if (o->confirm_s < o->duration_s)
+    argp_error(state, "--confirm %g is shorter than the trials of --duration %g", o->confirm_s,
+               o->duration_s);
+  if (o->time_s > 0 && o->time_s <= o->confirm_s * o->payload_count)
+    argp_error(state, "--time %g leaves no room to confirm each payload for %g s (--confirm)",
+               o->time_s, o->confirm_s);
 }
 
 static error_t parse_handshake(int key, struct bench_options *o) {
@@ -293,11 +453,41 @@ static error_t parse_handshake(int key, struct bench_options *o) {
   return key == OPT_EARLY || key == OPT_RESUME || key == OPT_CALL ? 0 : ARGP_ERR_UNKNOWN;
 }
 
+static error_t parse_wire(int key, const char *arg, struct argp_state *state) {
+  struct bench_options *o = state->input;
+  switch (key) {
+  case OPT_CONFIG:
+    o->config_file = arg;
+    break;
+  case OPT_COUNTERS:
+    o->counters = true;
+    break;
+  case OPT_LINK_SPEED:
+    o->link_speed = link_speed_of(arg, state);
+    break;
+  case OPT_LOSS:
+    o->loss_count = numbers(state, "--loss", arg, 50, o->losses_pct, BENCH_LOSSES_MAX);
+    break;
+  case OPT_CONFIRM:
+    o->confirm_s = number(state, "--confirm", arg, 0.1, 3600);
+    break;
+  case OPT_WIDTH:
+    o->width_pct = number(state, "--width", arg, 0.1, 50);
+    break;
+  case OPT_REPORT:
+    o->report = arg;
+    break;
+  default:
+    return parse_handshake(key, o);
+  }
+  return 0;
+}
+
 static error_t parse_setting(int key, const char *arg, struct argp_state *state) {
   struct bench_options *o = state->input;
   switch (key) {
   case OPT_SHARED_PORT:
-    o->own_ports = false;
+    o->shares_port = true;
     break;
   case OPT_MTU:
     o->mtu = (uint32_t)number(state, "--mtu", arg, 1280, 9216);
@@ -318,7 +508,7 @@ static error_t parse_setting(int key, const char *arg, struct argp_state *state)
     o->cue = true;
     break;
   default:
-    return parse_handshake(key, o);
+    return parse_wire(key, arg, state);
   }
   return 0;
 }
@@ -355,7 +545,7 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     o->outstanding = (uint32_t)number(state, "--outstanding", arg, 1, 100000);
     break;
   case 'p':
-    o->payload_bytes = (uint32_t)number(state, "--payload", arg, 0, 16u << 20);
+    take_payloads(o, arg, state);
     break;
   case 'd':
     o->duration_s = number(state, "--duration", arg, 0.1, 3600);
@@ -403,7 +593,7 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     o->server_name = arg;
     break;
   case OPT_PORT:
-    o->port = arg;
+    o->port_text = arg;
     break;
   case OPT_JSON:
     o->json = true;
@@ -416,6 +606,7 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   case ARGP_KEY_END:
     check_together(o, state);
     check_library(o, state);
+    settle_loss(o, state);
     break;
   default:
     return parse_library(key, arg, state);
@@ -441,9 +632,9 @@ static void fill_defaults(struct bench_options *o) {
     o->duration_s = capacity ? 0.1 : 10;
   if (o->warmup_s < 0)
     o->warmup_s = capacity ? 0.05 : 1;
-  if (o->time_s == 0)
+  if (o->time_s == 0 && o->loss_count == 0)
     o->time_s = 20;
-  if (o->p99_ns == 0)
+  if (o->p99_ns == 0 && o->loss_count == 0)
     o->p99_ns = UINT64_C(1000000);
 }
 
@@ -478,10 +669,11 @@ static uint64_t read_cue_ns(void) {
   return rn_client_now() + (left_s > 0 ? (uint64_t)(left_s * 1e9) : 0);
 }
 
-static int run(const struct bench_options *o, struct bench_result *r, char *why, size_t why_bytes) {
+static int run(struct bench_options *o, struct bench_result *r, char *why, size_t why_bytes) {
   struct bench_run all = { .warmup_s = o->warmup_s,
                            .duration_s = o->duration_s,
-                           .rate_per_s = o->rate_per_s };
+                           .rate_per_s = o->rate_per_s,
+                           .payload_bytes = o->payload_bytes };
   struct bench_crew *crew;
   const struct bench_load *calls =
       o->library != BENCH_NO_LIBRARY ? &bench_library_calls : &bench_calls;
@@ -507,8 +699,8 @@ static int run(const struct bench_options *o, struct bench_result *r, char *why,
 int main(int argc, char **argv) {
   static const struct argp argp = { options, parse, "MODE HOST:PORT", doc, NULL, NULL, NULL };
   static struct bench_result result; /* its histograms are too large for the stack */
-  struct bench_options o = { .cores = 1,
-                             .own_ports = true,
+  struct bench_options o = { .payloads = { 32 },
+                             .payload_count = 1,
                              .payload_bytes = 32,
                              .duration_s = -1,
                              .warmup_s = -1,
@@ -518,9 +710,11 @@ int main(int argc, char **argv) {
   argp_err_exit_status = EXIT_USAGE;
   argp_parse(&argp, argc, argv, 0, NULL, &o);
   fill_defaults(&o);
-  o.own_ports = o.connections == o.cores || (o.own_ports && o.port == NULL && allow_own_ports(&o));
-  int err = o.mode == BENCH_CAPACITY ? bench_capacity(&o, why, sizeof(why))
-                                     : run(&o, &result, why, sizeof(why));
+  o.own_ports =
+      o.connections == o.cores || (!o.shares_port && (o.port != NULL || allow_own_ports(&o)));
+  int err = o.loss_count > 0           ? bench_line_rate(&o, why, sizeof(why))
+            : o.mode == BENCH_CAPACITY ? bench_capacity(&o, why, sizeof(why))
+                                       : run(&o, &result, why, sizeof(why));
   if (err != RN_OK) {
     fprintf(stderr, "rpcnet-bench: %s\n", why);
     return EXIT_RUNTIME;

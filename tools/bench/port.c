@@ -10,30 +10,46 @@
 #include "util/err.h"
 
 #include <poll.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 #include <time.h>
+#include <unistd.h>
 
+#include <rte_ethdev.h>
 #include <rte_lcore.h>
 
-#define MEMORY_MB  64u /* for each queue, like the next three values */
-#define MBUFS      8192u
-#define DESCS      1024u
-#define NEIGHBOURS 256u
-#define TIDY_NS    UINT64_C(200000000)
-#define UDP_PORTS  64u /* to choose from when there are several queues */
-#define LINK_MS    15000u
-#define ASKS_MAX   2000u /* a millisecond each */
+#define MEMORY_MB   64u /* for each queue, like the next two values */
+#define MBUFS       8192u
+#define NEIGHBOURS  256u
+#define TIDY_NS     UINT64_C(200000000)
+#define UDP_PORTS   64u /* the most that a port takes */
+#define LINK_MS     15000u
+#define ASKS_MAX    2000u           /* a millisecond each */
+#define ASKS_ENOUGH (4 * UDP_PORTS) /* further ones, once each queue has a UDP port */
+#define NOTES       16u
+
+/* An ARP or NDP message that another queue has received. */
+struct note {
+  enum rn_net_kind kind;
+  struct rn_dgram dgram;
+  struct rn_net_meta meta;
+  uint8_t src_mac[6], bytes[128];
+};
 
 /* One queue. */
 struct bench_port {
   struct device *device;
   struct rn_link *link;
   struct rn_kernel kernel; /* in shared mode; else ifindex is 0 */
-  struct rn_addr local;    /* port 0: not known yet */
+  struct rn_addr local;    /* with the first of udp_ports */
+  uint16_t udp_ports[UDP_PORTS];
+  uint32_t udp_port_count;
+  struct note notes[NOTES]; /* under the device's lock */
+  _Atomic uint32_t note_count;
   uint64_t tidied_ns;
   struct rn_stats_port port_stats;
   struct rn_stats_net net_stats;
@@ -43,7 +59,7 @@ struct device {
   struct rn_config config; /* of a node on this port */
   struct rn_port *port;
   struct rn_port_attach attached;
-  bool apart;            /* each queue is used by its own thread */
+  pthread_mutex_t lock;
   _Atomic uint32_t open; /* queues that are not closed */
   uint32_t count;
   struct bench_port queues[];
@@ -90,30 +106,52 @@ static int parse_spec(const char *spec, struct rn_config_port *profile, char *wh
   return RN_ERR_INVAL;
 }
 
-static int own_address(const struct rn_net_if *nif, uint8_t family, struct rn_addr *out) {
-  for (uint16_t i = 0; i < nif->addr_count; i++) {
-    const struct rn_addr *a = &nif->addrs[i].addr;
-    bool link_local = a->family == 6 && a->ip[0] == 0xfe && (a->ip[1] & 0xc0) == 0x80;
-    if (a->family == family && !link_local) {
-      *out = *a;
-      return RN_OK;
-    }
-  }
-  return RN_ERR_NOENT;
+int bench_port_parse(const char *spec, uint32_t mtu, uint32_t count, struct rn_config *out,
+                     char *why, size_t why_bytes) {
+  rn_config_defaults(out);
+  out->port.role = RN_CONFIG_ROLE_FRONTEND;
+  out->port.mtu = mtu;
+  const int err = parse_spec(spec, &out->port, why, why_bytes);
+  out->memory.packet_buffers = MBUFS;
+  out->memory.hugepages = rn_config_port_is_card(&out->port);
+  /* A node's size has room for jumbo frames. In huge pages, only --mtu asks for that room. */
+  if (out->memory.hugepages && mtu == 0)
+    out->memory.packet_memory = (uint64_t)MEMORY_MB * count << 20;
+  return err;
 }
 
-/* While the queues are opened, one thread uses them all. During that time, ARP and NDP messages are
- * passed on to the other queues. */
+/* The answer to one queue's question for a neighbour may come to any queue. If a note finds no room,
+ * that queue asks again. */
 static void overhear(void *ctx, enum rn_net_kind kind, const struct rn_dgram *d,
                      const struct rn_net_meta *m) {
   struct device *dev = ((struct bench_port *)ctx)->device;
-  for (struct bench_port *p = dev->queues; p < dev->queues + dev->count && !dev->apart; p++) {
-    if (p != ctx)
-      rn_link_overheard(p->link, kind, d, m);
+  pthread_mutex_lock(&dev->lock);
+  for (struct bench_port *p = dev->queues; p < dev->queues + dev->count; p++) {
+    if (p == ctx || p->note_count == NOTES || d->len > sizeof(p->notes[0].bytes))
+      continue;
+    struct note *n = &p->notes[p->note_count++];
+    *n = (struct note){ .kind = kind, .dgram = *d, .meta = *m };
+    n->meta.src_mac = memcpy(n->src_mac, m->src_mac, sizeof(n->src_mac));
+    n->dgram.data = memcpy(n->bytes, d->data, d->len);
   }
+  pthread_mutex_unlock(&dev->lock);
 }
 
-static int make_link(struct device *dev, uint16_t queue, uint8_t family) {
+static size_t io_rx(void *ctx, uint64_t now_ns, const struct rn_dgram **out) {
+  struct bench_port *p = ctx;
+  size_t frames;
+  const size_t count = rn_link_rx(p->link, now_ns, out, &frames);
+  if (atomic_load_explicit(&p->note_count, memory_order_relaxed) > 0) {
+    pthread_mutex_lock(&p->device->lock);
+    for (const struct note *n = p->notes; n < p->notes + p->note_count; n++)
+      rn_link_overheard(p->link, n->kind, &n->dgram, &n->meta);
+    p->note_count = 0;
+    pthread_mutex_unlock(&p->device->lock);
+  }
+  return count;
+}
+
+static int make_link(struct device *dev, uint16_t queue) {
   struct bench_port *p = &dev->queues[queue];
   struct rn_link_config cfg = { .port = dev->port,
                                 .queue = queue,
@@ -129,15 +167,14 @@ static int make_link(struct device *dev, uint16_t queue, uint8_t family) {
   cfg.kernel = shared ? &p->kernel : NULL;
   if (getrandom(&cfg.seed, sizeof(cfg.seed), 0) < 0 ||
       getrandom(&flow_key, sizeof(flow_key), 0) < 0 ||
-      rn_kernel_if(dev->port, &dev->config.port, cfg.kernel, flow_key, &cfg.nif) != RN_OK ||
-      own_address(&cfg.nif, family, &p->local) != RN_OK)
+      rn_kernel_if(dev->port, &dev->config.port, cfg.kernel, flow_key, &cfg.nif) != RN_OK)
     return RN_ERR_NOENT;
   cfg.nif.udp_ports = dev->attached.udp_ports;
   void *mem = aligned_alloc(64, rn_link_footprint(NEIGHBOURS));
   return mem != NULL ? rn_link_init(mem, &cfg, &p->link) : RN_ERR_SYS;
 }
 
-/* ---- a UDP port for each queue ---- */
+/* ---- the UDP ports of each queue ---- */
 
 static void ask_from(struct bench_port *p, const struct rn_addr *to, uint16_t udp_port) {
   const struct rn_quic_sink *sink = rn_link_sink(p->link);
@@ -150,75 +187,83 @@ static void ask_from(struct bench_port *p, const struct rn_addr *to, uint16_t ud
   sink->commit(sink->ctx, &path, 0, RN_VERSION_ASK_BYTES);
 }
 
-/* True if this queue got its first answer. The answer's destination port becomes the queue's
- * port. */
-static bool hear_answer(struct bench_port *p) {
-  const struct rn_dgram *d;
-  size_t frames, n = rn_link_rx(p->link, rn_sys_now_ns(), &d, &frames);
-  const bool first = n > 0 && p->local.port == 0;
-  if (first)
-    p->local.port = d[0].path.local.port;
-  rn_link_rx_done(p->link);
-  rn_link_flush(p->link, rn_sys_now_ns());
-  return first;
+/* Gives the queue port.listen_port + nth, if that is still among the bits of *left. */
+static void take_udp_port(struct bench_port *p, uint32_t nth, uint64_t *left) {
+  if (nth >= UDP_PORTS || (*left >> nth & 1) == 0)
+    return;
+  *left &= ~(UINT64_C(1) << nth);
+  p->udp_ports[p->udp_port_count++] = (uint16_t)(p->device->config.port.listen_port + nth);
+  p->local.port = p->udp_ports[0];
 }
 
-/* Finds a UDP port for each queue. The device, or the server, chooses the queue by addresses and
- * ports. So each queue asks the server from one UDP port after another, with a QUIC version that
- * does not exist. The port whose answer arrives at a queue becomes that queue's port. */
-static int find_udp_ports(struct device *dev, const struct rn_addr *to) {
+static void hear_answers(struct bench_port *p, uint64_t *left) {
+  const struct rn_dgram *d;
+  const size_t n = io_rx(p, rn_sys_now_ns(), &d);
+  for (size_t i = 0; i < n; i++)
+    take_udp_port(p, d[i].path.local.port - p->device->config.port.listen_port, left);
+  rn_link_rx_done(p->link);
+  rn_link_flush(p->link, rn_sys_now_ns());
+}
+
+/* Deals the UDP ports to the queues. The device, or the server, chooses the queue by addresses and
+ * ports. So the server is asked from each UDP port, with a QUIC version that does not exist. A port
+ * belongs to the queue at which its answer arrives. Returns how many queues have a port. */
+static uint32_t find_udp_ports(struct device *dev, const struct rn_addr *to) {
   const struct timespec pause = { .tv_nsec = 1000000 };
-  uint32_t found = 0;
-  for (uint32_t asks = 0; found < dev->count && asks < ASKS_MAX; asks++) {
-    struct bench_port *p = &dev->queues[asks % dev->count];
-    if (p->local.port == 0)
-      ask_from(p, to, (uint16_t)(dev->config.port.listen_port + asks % UDP_PORTS));
-    for (uint32_t i = 0; i < dev->count; i++)
-      found += hear_answer(&dev->queues[i]);
+  uint64_t left = dev->attached.udp_ports;
+  uint32_t found = dev->count == 1;
+  for (uint32_t nth = 0; nth < UDP_PORTS && dev->count == 1; nth++)
+    take_udp_port(&dev->queues[0], nth, &left);
+  for (uint32_t asks = 0, spare = ASKS_ENOUGH; left != 0 && asks < ASKS_MAX && spare > 0; asks++) {
+    const uint32_t nth = asks % UDP_PORTS;
+    if ((left >> nth & 1) != 0)
+      ask_from(&dev->queues[nth % dev->count], to, (uint16_t)(dev->config.port.listen_port + nth));
+    found = 0;
+    for (uint32_t i = 0; i < dev->count; i++) {
+      hear_answers(&dev->queues[i], &left);
+      found += dev->queues[i].udp_port_count > 0;
+    }
+    spare -= found == dev->count;
     nanosleep(&pause, NULL);
   }
-  return found == dev->count ? RN_OK : RN_ERR_TIMEOUT;
+  return found;
 }
 
 /* ---- the device ---- */
 
 static int open_device(struct device *dev, char *why, size_t why_bytes) {
   struct rn_config *c = &dev->config;
-  c->lcores.count = dev->count;
-  c->memory.packet_buffers = MBUFS;
-  c->memory.hugepages = rn_config_port_is_card(&c->port);
-  /* A node's size has room for jumbo frames. In huge pages, only --mtu asks for that room. */
-  const uint32_t memory_mb = c->memory.hugepages && c->port.mtu == 0
-                                 ? MEMORY_MB * dev->count
-                                 : rn_config_packet_memory_mb(c);
-  c->memory.packet_memory = (uint64_t)memory_mb << 20;
   if (rn_port_attach(&dev->attached, c) != RN_OK) {
     snprintf(why, why_bytes, "the port cannot be opened");
     return RN_ERR_SYS;
   }
-  const struct rn_eal_config eal = { .lcore_count = 1,
-                                     .cpus = { -1 },
-                                     .memory_mb = memory_mb,
-                                     .hugepages = c->memory.hugepages,
-                                     .nic = c->memory.hugepages,
-                                     .no_iommu = dev->attached.grant.no_iommu };
+  /* DPDK's own lcores only sleep. They put the memory of each queue on the NUMA node of its core. */
+  struct rn_eal_config eal = { .lcore_count = dev->attached.cores[0] >= 0 ? dev->count : 1,
+                               .grant = &dev->attached.grant,
+                               .memory_mb = rn_config_packet_memory_mb(c),
+                               .hugepages = c->memory.hugepages,
+                               .nic = rn_config_port_is_card(&c->port),
+                               .no_iommu = dev->attached.grant.no_iommu };
   const struct rn_port_config cfg = { .profile = &c->port,
                                       .grant = dev->attached.grant,
                                       .udp_ports = dev->attached.udp_ports,
                                       .queues = (uint16_t)dev->count,
-                                      .rx_descs = DESCS,
-                                      .tx_descs = DESCS,
-                                      .mbufs = MBUFS };
+                                      .deals_ports = 16 * dev->count > UDP_PORTS,
+                                      .rx_descs = (uint16_t)c->port.rx_descriptors,
+                                      .tx_descs = (uint16_t)c->port.tx_descriptors,
+                                      .mbufs = rn_config_packet_buffers(c),
+                                      .spins = c->lcores.idle == RN_CONFIG_IDLE_SPIN };
+  memcpy(eal.cpus, dev->attached.cores, dev->count * sizeof(eal.cpus[0]));
   int err = rn_eal_init(&eal, why, why_bytes);
   if (err == RN_OK)
     err = rn_port_open(&cfg, &dev->port, why, why_bytes);
   return err;
 }
 
-/* A card's link comes up seconds after the card has started. */
+/* A card's link comes up seconds after the card has started, and a vhost peer may be as late. */
 static void wait_for_link(struct rn_port *port) {
   const struct timespec pause = { .tv_nsec = 10 * RN_NS_PER_MS };
-  for (uint32_t ms = 0; ms < LINK_MS && port->driver->state(port) == RN_PORT_DOWN; ms += 10)
+  for (uint32_t ms = 0; ms < LINK_MS && port->driver->state(port) != RN_PORT_UP; ms += 10)
     nanosleep(&pause, NULL);
 }
 
@@ -226,39 +271,58 @@ static int open_queues(struct device *dev, const struct rn_addr *to, char *why, 
   const struct rn_config_port *profile = &dev->config.port;
   char place[RN_CONFIG_PLACE_BYTES];
   int err = RN_OK;
-  for (uint16_t i = 0; i < dev->count && err == RN_OK; i++)
-    err = make_link(dev, i, to->family);
+  if (!rn_config_driver_has_interface(profile->driver))
+    wait_for_link(dev->port);
+  for (uint16_t i = 0; i < dev->count && err == RN_OK; i++) {
+    struct bench_port *p = &dev->queues[i];
+    err = make_link(dev, i);
+    if (err == RN_OK) {
+      rn_link_tidy(p->link, rn_sys_now_ns());
+      err = rn_link_source(p->link, to, &p->local);
+    }
+    if (err == RN_OK && rn_link_if(p->link)->owned &&
+        rn_net_next_hop(rn_link_if(p->link), to) == NULL)
+      err = RN_ERR_NOENT;
+  }
   if (err != RN_OK) {
-    snprintf(why, why_bytes, "%s has no IPv%u address to send from",
-             rn_config_port_place(profile, place), to->family);
+    snprintf(why, why_bytes, "%s has no IPv%u address with a route to the server%s",
+             rn_config_port_place(profile, place), to->family,
+             profile->mode == RN_CONFIG_MODE_OWNED ? "; a gateway goes into the file of --config"
+                                                   : "");
     return err;
   }
-  if (profile->driver == RN_CONFIG_DRIVER_nic)
-    wait_for_link(dev->port);
-  if (dev->count == 1)
-    dev->queues[0].local.port = (uint16_t)profile->listen_port;
-  else
-    err = find_udp_ports(dev, to);
-  if (err != RN_OK)
-    snprintf(why, why_bytes,
-             "the server does not answer on each of %u queues: does it have as many lcores?",
-             dev->count);
-  return err;
+  const uint32_t found = find_udp_ports(dev, to);
+  if (found == 0)
+    snprintf(why, why_bytes, "the server does not answer on %s",
+             rn_config_port_place(profile, place));
+  else if (found < dev->count)
+    snprintf(why, why_bytes, "the server's answers reach only %u of %u queues: use fewer threads%s",
+             found, dev->count,
+             profile->driver != RN_CONFIG_DRIVER_vhost_user
+                 ? ""
+                 : ", or give the node as many lcores. Behind Open vSwitch, set "
+                   "other_config:tx-steering=hash on this interface");
+  return found == dev->count ? RN_OK : RN_ERR_TIMEOUT;
 }
 
-int bench_port_open(const char *spec, uint32_t mtu, const struct rn_addr *to, uint16_t udp_port,
+int bench_port_open(const struct rn_config *cfg, const struct rn_addr *to, uint32_t flows,
                     uint32_t count, struct bench_port *out[], char *why, size_t why_bytes) {
   struct device *dev = calloc(1, sizeof(*dev) + count * sizeof(dev->queues[0]));
   if (dev == NULL)
     return RN_ERR_SYS;
+  pthread_mutex_init(&dev->lock, NULL);
   rn_config_defaults(&dev->config);
+  dev->config.port = cfg->port;
+  dev->config.memory = cfg->memory;
+  dev->config.lcores = cfg->lcores;
+  dev->config.lcores.count = count;
+  /* `rpcnetctl port init` has noted there which card an interface was. */
+  memcpy(dev->config.node.run_dir, cfg->node.run_dir, sizeof(cfg->node.run_dir));
   /* No process is started, so the host checks must not ask for the right to change users. */
   strcpy(dev->config.node.control_user, "keep");
   strcpy(dev->config.node.dataplane_user, "keep");
-  dev->config.port.role = RN_CONFIG_ROLE_FRONTEND;
-  dev->config.port.mtu = mtu;
-  dev->config.port.listen_port = udp_port;
-  dev->config.port.dial_ports = count > 1 ? UDP_PORTS : 1;
+  dev->config.port.listen_port = (uint32_t)(40000 + rn_sys_now_ns() / 1000 % 20000);
+  dev->config.port.dial_ports = count > 1 || flows > UDP_PORTS ? UDP_PORTS : flows;
   rn_port_attach_init(&dev->attached);
   dev->count = count;
   dev->open = count;
@@ -266,12 +330,9 @@ int bench_port_open(const char *spec, uint32_t mtu, const struct rn_addr *to, ui
     dev->queues[i] = (struct bench_port){ .device = dev };
     out[i] = &dev->queues[i];
   }
-  int err = parse_spec(spec, &dev->config.port, why, why_bytes);
-  if (err == RN_OK)
-    err = open_device(dev, why, why_bytes);
+  int err = open_device(dev, why, why_bytes);
   if (err == RN_OK)
     err = open_queues(dev, to, why, why_bytes);
-  dev->apart = true;
   for (uint32_t i = 0; i < count && err != RN_OK; i++)
     bench_port_io.close(out[i]);
   return err;
@@ -285,17 +346,61 @@ uint32_t bench_port_payload(const struct bench_port *p) {
          (p->local.family == 4 ? RN_IP4_BYTES : RN_IP6_BYTES);
 }
 
+uint32_t bench_port_udp_ports(const struct bench_port *p) { return p->udp_port_count; }
+
+uint16_t bench_port_udp_port(const struct bench_port *p, uint32_t nth) {
+  return p->udp_ports[nth % p->udp_port_count];
+}
+
+int32_t bench_port_core(const struct bench_port *p) {
+  return p->device->attached.cores[p - p->device->queues];
+}
+
+uint64_t bench_port_dropped(struct bench_port *p) {
+  rn_link_tidy(p->link, rn_sys_now_ns());
+  return p->port_stats.rx_missed + p->port_stats.drop_stuck;
+}
+
+/* ---- the link ---- */
+
+/* 0 for a virtual interface, whose speed has no meaning. */
+static double interface_bits_per_s(const char *name) {
+  char path[96], mbit[16] = "";
+  snprintf(path, sizeof(path), "/sys/class/net/%.15s/device", name);
+  if (access(path, F_OK) != 0)
+    return 0;
+  snprintf(path, sizeof(path), "/sys/class/net/%.15s/speed", name);
+  FILE *f = fopen(path, "re");
+  if (f == NULL)
+    return 0;
+  const bool known = fgets(mbit, sizeof(mbit), f) != NULL && mbit[0] != '-';
+  fclose(f);
+  return known ? strtod(mbit, NULL) * 1e6 : 0;
+}
+
+void bench_link_of_port(const struct bench_port *p, struct bench_link *out) {
+  const struct rn_config_port *profile = &p->device->config.port;
+  const struct rn_port *port = p->device->port;
+  struct rte_eth_dev_info card;
+  char place[RN_CONFIG_PLACE_BYTES];
+  *out = (struct bench_link){ .bits_per_s = rn_config_port_is_card(profile)
+                                                ? port->mbit_per_s * 1e6
+                                                : interface_bits_per_s(port->interface),
+                              .has_vlan = profile->vlan != 0,
+                              .mtu = port->info.mtu };
+  snprintf(out->device, sizeof(out->device), "%.15s:%.300s",
+           rn_config_choice_word(RN_CONFIG_SET_DRIVER, profile->driver),
+           rn_config_port_place(profile, place));
+  if (profile->driver == RN_CONFIG_DRIVER_nic && rte_eth_dev_info_get(port->ethdev, &card) == 0)
+    snprintf(out->model, sizeof(out->model), "%s", card.driver_name);
+}
+
 /* ---- as a client's io ---- */
 
 static const struct rn_addr *io_local(void *ctx) { return &((struct bench_port *)ctx)->local; }
 static void io_rx_done(void *ctx) { rn_link_rx_done(((struct bench_port *)ctx)->link); }
 static const struct rn_quic_sink *io_sink(void *ctx) {
   return rn_link_sink(((struct bench_port *)ctx)->link);
-}
-
-static size_t io_rx(void *ctx, uint64_t now_ns, const struct rn_dgram **out) {
-  size_t frames;
-  return rn_link_rx(((struct bench_port *)ctx)->link, now_ns, out, &frames);
 }
 
 static void io_flush(void *ctx, uint64_t now_ns) {

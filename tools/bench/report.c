@@ -7,8 +7,6 @@
 
 const char *const bench_library_names[] = { "none", "blocking", "loop", "thread" };
 
-#define FULL_PCT 90 /* a busier client could not have made many more calls */
-
 static const char *unit(const struct bench_options *o) {
   return o->mode == BENCH_HANDSHAKE ? "handshakes" : o->stream ? "items" : "RPC";
 }
@@ -50,7 +48,7 @@ static double busy_pct(const struct bench_options *o, const struct bench_result 
 static const char *client_verdict(const struct bench_options *o, const struct bench_result *r) {
   /* The library does not tell how much of its time it only waits awake. */
   const bool may_spin = o->library == BENCH_BLOCKING || o->library == BENCH_THREAD;
-  if (may_spin || busy_pct(o, r) < FULL_PCT)
+  if (may_spin || busy_pct(o, r) < BENCH_FULL_PCT)
     return "";
   return 2 * pct(r, r->client_cpu_s / o->cores) >= busy_pct(o, r)
              ? ": " BENCH_CLIENT_LIMIT
@@ -69,7 +67,7 @@ static void print_json(const struct bench_options *o, const struct bench_result 
          ", \"p50_us\": %.1f, \"p90_us\": %.1f, \"p99_us\": %.1f, \"p999_us\": %.1f, \"max_us\": "
          "%.1f, \"mean_us\": %.1f, \"refused_p50_us\": %.1f, \"refused_p99_us\": %.1f, "
          "\"own_ports\": %s, \"beside_calls\": %" PRIu64 ", "
-         "\"handshake_us\": %.0f, \"client_cpu_pct\": %.1f, \"client_busy_pct\": %.1f}\n",
+         "\"handshake_us\": %.0f, \"client_cpu_pct\": %.1f, \"client_busy_pct\": %.1f, ",
          modes[o->mode], o->target_text, o->method, o->stream ? "true" : "false",
          bench_library_names[o->library], o->connections, o->outstanding, o->payload_bytes,
          r->seconds, o->rate_per_s, rps, r->calls, r->errors, r->timeouts, r->refused, r->late,
@@ -78,6 +76,8 @@ static void print_json(const struct bench_options *o, const struct bench_result 
          r->latency.count ? (double)r->latency.sum / (double)r->latency.count / 1e3 : 0,
          refusal_us(r, 0.5), refusal_us(r, 0.99), o->own_ports ? "true" : "false", r->beside_calls,
          handshake_us(r), pct(r, r->client_cpu_s), busy_pct(o, r));
+  traffic_print(o, &r->traffic, r->seconds);
+  printf("}\n");
 }
 
 static void print_table(const struct bench_options *o, const struct bench_result *r, double rps) {
@@ -109,6 +109,7 @@ static void print_table(const struct bench_options *o, const struct bench_result
            refusal_us(r, 0.99));
   if (o->mode == BENCH_LOAD)
     printf("%-22s %" PRIu64 "\n", "not sent, all in flight", r->late);
+  traffic_print(o, &r->traffic, r->seconds);
   printf("%-22s %.0f us\n", "handshake, median", handshake_us(r));
   printf("%-22s %.0f %% of a core%s\n", "client CPU", pct(r, r->client_cpu_s),
          client_verdict(o, r));

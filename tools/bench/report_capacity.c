@@ -44,7 +44,8 @@ static void print_json(const struct bench_options *o, const struct capacity *c) 
          (double)o->p99_ns / 1e3);
   print_goal("no_failed_call", &c->found[SEARCH_NO_FAILURE]);
   print_goal("p99", &c->found[SEARCH_LATENCY]);
-  printf("\"latency\": [");
+  traffic_print(o, &c->best[1].traffic, c->trial_s);
+  printf(", \"latency\": [");
   for (int i = 0; i < CAPACITY_SHARES && c->at[i].per_s > 0; i++) {
     const struct capacity_latency *l = &c->at[i];
     printf("%s{\"share\": %.1f, \"offered_per_s\": %.0f, \"p50_us\": %.1f, \"p90_us\": %.1f, "
@@ -94,6 +95,8 @@ static void print_table(const struct bench_options *o, const struct capacity *c)
          o->connections, o->connections == 1 ? "" : "s", o->payload_bytes, c->trials, c->trial_s);
   print_capacity("without a failed call", &c->found[SEARCH_NO_FAILURE],
                  "calls fail or answers fall behind", c);
+  if (c->best[1].per_s > 0)
+    traffic_print(o, &c->best[1].traffic, c->trial_s);
   snprintf(label, sizeof(label), "and p99 below %g ms", (double)o->p99_ns / 1e6);
   print_capacity(label, &c->found[SEARCH_LATENCY], "p99 is higher", c);
   if (c->found[SEARCH_LATENCY].end == SEARCH_BELOW_LOWEST)

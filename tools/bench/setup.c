@@ -94,6 +94,8 @@ static int open_io(const struct bench_options *o, struct rn_client_config *cfg,
   const bool crowd = udp != NULL && o->own_ports && o->connections > 1;
   for (uint32_t i = 0; i < o->connections; i++) {
     from[i] = *cfg->io->local(cfg->io_ctx);
+    if (o->queue != NULL && !o->shares_port)
+      from[i].port = bench_port_udp_port(o->queue, i);
     if (crowd && rn_udp_crowd_add(udp, &o->target, &from[i]) != RN_OK) {
       rn_udp_close(udp);
       return RN_ERR_SYS;

@@ -204,7 +204,9 @@ int main(int argc, char **argv) {
   cfg.spin_ns = 0;
   if (argc == 3) {
     struct bench_port *port = NULL;
-    if (bench_port_open(argv[2], 0, &s.to, 40000, 1, &port, why, sizeof(why)) != RN_OK) {
+    static struct rn_config config;
+    if (bench_port_parse(argv[2], 0, 1, &config, why, sizeof(why)) != RN_OK ||
+        bench_port_open(&config, &s.to, 1, 1, &port, why, sizeof(why)) != RN_OK) {
       fprintf(stderr, "steady: %s\n", why);
       return 1;
     }

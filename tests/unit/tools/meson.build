@@ -4,10 +4,14 @@ test('tools_rpcnetctl', python, args: [files('test_rpcnetctl.py', '../../../lib/
      suite: 'unit', timeout: 120)
 
 # The parts of rpcnet-bench that need no server.
-foreach name, sources : { 'report': ['../../../tools/bench/report.c'], 'schedule': [], 'search': ['../../../tools/bench/search.c'] }
+foreach name, parts : { 'line_rate': ['census', 'loss_search', 'traffic', 'verdict'], 'report': ['report', 'traffic'], 'schedule': [], 'search': ['search'] }
+  sources = []
+  foreach part : parts
+    sources += '../../../tools/bench/@0@.c'.format(part)
+  endforeach
   test('tools_' + name,
     executable('test_tools_' + name, 'test_@0@.c'.format(name), sources,
-      include_directories: [inc, harness_inc], dependencies: [client_dep, util_dep, dep_cmocka, dep_m]),
+      include_directories: [inc, harness_inc], dependencies: [client_dep, util_dep, dep_cmocka, dep_m, dep_yyjson]),
     suite: 'unit')
 endforeach
 
