@@ -187,6 +187,7 @@ struct mtu_hint {
 struct rn_quic_conn {
   ngtcp2_conn *ng;       /* NULL while packed, and in CLOSING, DRAINING, FREE */
   struct packed *packed; /* pack.c: READY, but nothing happens; NULL: it is not packed */
+  uint64_t woke_bytes;   /* pack.c: 1 + its bytes of streams when it was last unpacked */
   uint64_t pack_at_ns;   /* after packing failed: the time of the next try */
   uint64_t trim_at_ns;   /* pack.c: ngtcp2's pools are not emptied again before this time */
   uint32_t granted;      /* bytes of memory that conn_unpack has asked for already */

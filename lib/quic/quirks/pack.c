@@ -367,6 +367,10 @@ static bool make_parts(struct rn_quic_conn *c, struct part part[PARTS_MOST]) {
   return true;
 }
 
+static uint64_t stream_bytes(const struct rn_quic_conn *c) {
+  return c->ng->rx.offset + c->ng->tx.offset;
+}
+
 bool conn_unpack(struct rn_quic_conn *c) {
   struct packed *p = c->packed;
   struct part part[PARTS_MOST];
@@ -380,6 +384,7 @@ bool conn_unpack(struct rn_quic_conn *c) {
   wipe(c, p, (size_t)(at - (const uint8_t *)p));
   c->packed = NULL;
   c->ng = c->tls.conn = (ngtcp2_conn *)(void *)part[0].word;
+  c->woke_bytes = 1 + stream_bytes(c);
   c->q->stats.packed--;
   c->q->stats.unpacked++;
   rn_quic_conn_keep_alive(c, c->keep_alive_ns); /* it may have changed meanwhile */
@@ -409,9 +414,12 @@ uint64_t pack_watch(struct rn_quic_conn *c, uint64_t at_ns) {
   if (q->cfg.pack_after_ns == 0 || !c->confirmed || conn_streams(c) != 0 || q->qlog.conn == c)
     return at_ns;
   trim(c);
-  const uint64_t now_ns = clock_ns(q), after_ns = is_short(q) && SHORT_NS < q->cfg.pack_after_ns
-                                                      ? SHORT_NS
-                                                      : q->cfg.pack_after_ns;
+  /* A keep-alive has woken it, and no call is likely to follow. */
+  const bool is_still_idle = c->woke_bytes == 1 + stream_bytes(c);
+  const uint64_t now_ns = clock_ns(q),
+                 after_ns = (is_still_idle || is_short(q)) && SHORT_NS < q->cfg.pack_after_ns
+                                ? SHORT_NS
+                                : q->cfg.pack_after_ns;
   uint64_t look_ns = c->heard_ns + after_ns;
   if (look_ns <= now_ns) {
     /* Not if a timer would unpack it in a moment. */

@@ -94,6 +94,18 @@ static void keep_alive_goes_on(void **state) {
   assert_true(run_ms(w, 15000, both_closed));
 }
 
+static void a_keep_alive_wakes_it_only_briefly(void **state) {
+  struct world *w = *state;
+  begin_idle(w, 4000 * MS, 10000 * MS);
+  must_be_packed(w);
+  uint64_t percent = 0;
+  for (int i = 0; i < 100; i++) {
+    run_ms(w, 130, NULL);
+    percent += packed(&w->server);
+  }
+  assert_in_range(percent, 90, 99); /* PACK_MS after each PING would leave 75 */
+}
+
 static void packets_every_moment_keep_it_unpacked(void **state) {
   struct world *w = *state;
   begin_idle(w, 0, 30000 * MS);
@@ -209,6 +221,7 @@ int main(void) {
     PREPARED(keys_and_paths_change_after_a_pause),
     PREPARED(the_idle_timeout_ends_both_ends),
     PREPARED(keep_alive_goes_on),
+    PREPARED(a_keep_alive_wakes_it_only_briefly),
     PREPARED(packets_every_moment_keep_it_unpacked),
     PREPARED(a_busy_connection_gives_back_the_memory_of_a_burst),
     PREPARED(it_can_be_described_and_closed),
