@@ -92,9 +92,6 @@ struct rn_lcore {
   uint64_t kept_ns;      /* of the last housekeeping */
   uint64_t published_ns; /* when the statistics were last published */
   uint64_t tidied_ns;    /* when the link was last tidied */
-  uint64_t tidied_calls; /* rpc.requests at that time */
-  bool was_busy;         /* the lcore has asked for huge pages */
-  bool small_pages;      /* quic's memory gets no more huge pages */
   uint64_t scattered;    /* datagrams looked at for lcores.scatter */
   struct rn_quic_qlog qlog;
   uint32_t qlog_job;  /* control's number for the qlog that is being written */
@@ -164,10 +161,10 @@ void rn_lcore_hand_over(struct rn_lcore *lc, uint32_t to, const struct rn_dgram 
  * DPDK's memory, which some drivers share with their peer. NULL: there is none. */
 void *rn_lcore_memory(size_t bytes);
 /* setup.c: gives back the pages that the setup has only cleared, such as those of empty tables.
- * Call before the sandbox is entered. */
+ * Then asks for huge pages, if they are configured. Call before the sandbox is entered. */
 void rn_lcore_memory_trim(struct rn_lcore *lc);
-/* setup.c: asks for huge pages once the lcore is busy, and gives memory back to the system that
- * connections needed only for a while. Call it five times a second. */
+/* setup.c: gives memory back to the system that connections needed only for a while. Call it
+ * five times a second. */
 void rn_lcore_memory_tidy(struct rn_lcore *lc);
 
 /* lcore.c: struct rn_quic_tls_config.step; ctx: the lcore. */

@@ -22,10 +22,9 @@
 /* ---- pages ----
  *
  * Huge pages save a busy lcore TLB misses. But an lcore starts by writing a few bytes at the head
- * of each of its pools, and each of these would take a huge page. So an lcore starts with small
- * pages, and asks for huge ones when it first gets many calls. */
+ * of each of its pools, and each of these would take a huge page. So an lcore has small pages,
+ * unless memory.transparent_hugepages is set. */
 
-#define BUSY_CALLS 256u  /* between two calls of rn_lcore_memory_tidy */
 #define LOOK_PAGES 4096u /* for each call of mincore */
 
 void *rn_lcore_memory(size_t bytes) {
@@ -39,8 +38,7 @@ void *rn_lcore_memory(size_t bytes) {
 
 static void each_block(struct rn_lcore *lc, void (*treat)(void *mem, size_t bytes)) {
   const struct rn_modules *m = &lc->modules;
-  if (!lc->small_pages)
-    treat(lc->quic, lc->quic_bytes);
+  treat(lc->quic, lc->quic_bytes);
   treat(lc->rpc, lc->rpc_bytes);
   treat(lc->link, lc->link_bytes);
   for (size_t i = 0; m->list[i] != NULL; i++) {
@@ -69,13 +67,15 @@ static void drop_zero_pages(void *mem, size_t bytes) {
   }
 }
 
+/* The kernel replaces the small pages that are in use later, on a thread of its own. */
+static void use_huge_pages(void *mem, size_t bytes) { (void)madvise(mem, bytes, MADV_HUGEPAGE); }
+
 void rn_lcore_memory_trim(struct rn_lcore *lc) {
   each_block(lc, drop_zero_pages);
   drop_zero_pages(lc->topo, sizeof(*lc->topo));
+  if (lc->topo->config.memory.transparent_hugepages)
+    each_block(lc, use_huge_pages);
 }
-
-/* The kernel replaces the small pages that are in use later, on a thread of its own. */
-static void use_huge_pages(void *mem, size_t bytes) { (void)madvise(mem, bytes, MADV_HUGEPAGE); }
 
 /* The heap counts in pages of 4 KiB. A kernel with larger pages would round the length up, and so
  * clear memory that is in use. */
@@ -85,18 +85,10 @@ static void give_back(void *mem, size_t bytes) {
     (void)madvise((uint8_t *)mem + skip, (bytes - skip) / page * page, MADV_DONTNEED);
 }
 
+/* With huge pages, the kernel would only fill the holes again. */
 void rn_lcore_memory_tidy(struct rn_lcore *lc) {
-  const uint64_t calls = lc->stats.rpc.requests;
-  if (!lc->was_busy && calls - lc->tidied_calls >= BUSY_CALLS) {
-    each_block(lc, use_huge_pages);
-    lc->was_busy = true;
-  }
-  lc->tidied_calls = calls;
-  if (rn_quic_give_back(lc->quic, give_back) == 0 || lc->small_pages)
-    return;
-  /* Otherwise the kernel would fill the holes again, to make huge pages. */
-  (void)madvise(lc->quic, lc->quic_bytes, MADV_NOHUGEPAGE);
-  lc->small_pages = true;
+  if (!lc->topo->config.memory.transparent_hugepages)
+    (void)rn_quic_give_back(lc->quic, give_back);
 }
 
 /* ---- parts ---- */

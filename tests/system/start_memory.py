@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """usage: tests/system/start_memory.py [CASE...]
 
-A started node has touched little memory, and uses huge pages once it is busy.
+A started node has touched little memory, and uses huge pages only if it is told to.
 
 Prints "ok NAME" or "not ok NAME: why" lines.
 
@@ -34,23 +34,29 @@ def expect_at_most(node, most_mib):
 
 
 @case
-def one_lcore_starts_small_and_gets_huge_pages_when_busy(world):
-    node = world.add("node", limits=None)
-    expect_at_most(node, 12)
+def one_lcore_starts_small(world):
+    expect_at_most(world.add("node", limits=None), 12)
+
+
+@case
+def huge_pages_follow_the_setting_and_not_the_load(world):
     if not HAS_HUGE_PAGES:
         raise Skipped("the kernel has no transparent huge pages")
+    usual, huge = world.add("usual", limits=None), world.add("huge", limits=None, memory={"transparent_hugepages": True})
+    world.start()
 
-    def huge_kib():
+    def huge_kib(node):
         maps = Path(f"/proc/{node.pids()['dataplane']}/smaps").read_text(encoding="utf-8")
         return sum(map(int, re.findall(r"^Size:\s*(\d+) kB\n(?:(?!VmFlags).*\n)*VmFlags:.* hg", maps, re.MULTILINE)))
 
-    check(huge_kib() < 4096, "an idle node asks for huge pages")
+    check(huge_kib(huge) > 256 * 1024, "the pools may have no huge pages")
     options = ["--outstanding", 64, "--duration", 600, "--quiet"]
-    with world.place().popen(f"{BUILD}/tools/bench/rpcnet-bench", "throughput", node.addr, *options, stdout=subprocess.DEVNULL) as load:
+    with world.place().popen(f"{BUILD}/tools/bench/rpcnet-bench", "throughput", usual.addr, *options, stdout=subprocess.DEVNULL) as load:
         try:
-            until(lambda: huge_kib() > 256 * 1024, PATIENCE_S, "the pools may have huge pages")
+            until(lambda: usual.total("rpc", "requests") > 20_000, PATIENCE_S, "the node is busy")
         finally:
             load.kill()
+    check(huge_kib(usual) < 4096, "a busy node asks for huge pages")
 
 
 @case
