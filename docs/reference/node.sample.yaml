@@ -71,9 +71,13 @@ port:
   interface: eth0
   # Socket file for driver vhost_user, an absolute path. Allowed: a text of at most 107 bytes.
   # socket: ""
-  # Role of this node at the socket of driver vhost_user; the peer has the other role. Allowed:
-  # backend, frontend.
+  # Role of this node at the socket of driver vhost_user; one side is a frontend and the other a
+  # backend, and one of them listens. Allowed: backend, frontend, backend_server, frontend_client.
   # role: backend
+  # MAC address for the drivers vhost_user and dpdk, such as the one that a switch with port
+  # security expects. If it is not set, the address follows from the first of port.addresses.
+  # Allowed: a text of at most 31 bytes.
+  # mac: ""
   # For driver nic: the card's PCI address (0000:3b:00.0), its interface (ens1f0), or env:NAME, an
   # environment variable that holds one of these. DPDK's arguments for the card may follow a comma.
   # For driver dpdk: a device as for DPDK's --vdev, such as net_tap0,iface=rn0. Allowed: a text of
@@ -139,11 +143,12 @@ port:
 
 # Threads of the data plane, each with a core, a queue pair and a QUIC endpoint of its own
 lcores:
-  # Number of lcores; auto: one for each core in lcores.cores, or one if that is empty. Allowed: a
-  # whole number from 1 to 32, or auto.
+  # Number of lcores; auto: one for each core that lcores.cores lists, or else one. Allowed: a whole
+  # number from 1 to 32, or auto.
   # count: auto
-  # Cores that the lcores are pinned to, one each. Empty: not pinned. Allowed: a list of at most 32,
-  # each a whole number from 0 to 1023.
+  # Cores that the lcores are pinned to, one each; the node's other processes keep off them. auto:
+  # lcores.count cores of the cpuset, near the card and isolated if possible. Empty: not pinned.
+  # Allowed: a list of at most 32, each a whole number from 0 to 1023; or auto in place of the list.
   # cores: []
   # What an lcore does when it has no work. Allowed: adaptive, spin.
   # idle: adaptive
@@ -158,21 +163,25 @@ lcores:
   # rpcnet_stage_seconds; none: never. Allowed: a duration from 100us to 1h, or none.
   # trace_interval: 10ms
 
-# Packet memory of the data plane
+# Memory of the data plane
 memory:
   # Take packet memory from huge pages, which have to be reserved before the node starts. Allowed:
   # true or false.
   # hugepages: false
   # Memory for packet buffers and driver queues. auto: the packet buffers of all lcores, and 64 MiB
-  # more. Huge pages are taken at the start, other pages when they are first used. Without
-  # memory.hugepages, driver af_packet keeps its buffers outside of it. Allowed: a size from 16MiB
-  # to 1024GiB, or auto.
+  # more. Huge pages are taken at the start, on the lcores' NUMA nodes; other pages when they are
+  # first used. Without memory.hugepages, driver af_packet keeps its buffers outside of it. Allowed:
+  # a size from 16MiB to 1024GiB, or auto.
   # packet_memory: auto
   # Packet buffers per lcore; at least as many as the lcore's receive and transmit queues hold. The
   # receive queue of af_packet counts as at most 1024. A bond adds buffers for the queues of its
   # other members. Drivers af_packet and af_xdp take only 512, because their queues hold copies.
   # Allowed: a whole number from 1024 to 1048576.
   # packet_buffers: 4096
+  # Keep the lcores' connections and calls in transparent huge pages. That can save TLB misses with
+  # many clients. It takes tens of MB more for each lcore, and memory that becomes free does not go
+  # back to the kernel. Allowed: true or false.
+  # transparent_hugepages: false
 
 # Certificates, and what TLS may negotiate
 tls:
