@@ -26,6 +26,23 @@ void rn_parent_leave_cores(const struct rn_parent *p) {
     (void)sched_setaffinity(p->control.pid, sizeof(others), &others);
 }
 
+/* Undoes rn_parent_leave_cores, because a choice begins at our affinity. Takes the whole cpuset
+ * only if too little is left of the cores that the node began with. */
+static void return_to_cores(const struct rn_parent *p, const struct rn_host *h,
+                            const cpu_set_t *cpuset) {
+  struct rn_cores c;
+  rn_cores_find(h, &c);
+  for (uint32_t i = 0; i < p->cfg.lcores.count; i++) {
+    const size_t core = (size_t)p->port.cores[i];
+    if (CPU_ISSET(core, cpuset) && !CPU_ISSET(core, &c.usable)) {
+      CPU_SET(core, &c.affinity);
+      CPU_SET(core, &c.usable);
+    }
+  }
+  const bool enough = CPU_COUNT(&c.usable) > (int)p->cfg.lcores.count;
+  (void)sched_setaffinity(0, sizeof(*cpuset), enough ? &c.affinity : cpuset);
+}
+
 void rn_parent_follow_cpuset(struct rn_parent *p) {
   const struct rn_host h = { .root = "", .ops = &rn_host_linux, .cfg = &p->cfg, .is_node = true };
   int32_t next[RN_CONFIG_LCORES_MAX];
@@ -37,7 +54,7 @@ void rn_parent_follow_cpuset(struct rn_parent *p) {
     kept++;
   if (kept == p->cfg.lcores.count)
     return;
-  (void)sched_setaffinity(0, sizeof(cpuset), &cpuset); /* the choice begins at our affinity */
+  return_to_cores(p, &h, &cpuset);
   if (!rn_cores_choose(&h, next)) {
     rn_error("lcores.cores is auto, but the cpuset has shrunk to %d core(s) for %u lcores",
              CPU_COUNT(&cpuset), p->cfg.lcores.count);

@@ -13,12 +13,14 @@ case ${1:-} in
   ;;
 esac
 [ $# = 0 ] || steps=("$@")
+export RPCNET_GUEST_SECONDS=${RPCNET_GUEST_SECONDS:-3600}
 # QEMU runs string instructions byte by byte, so the guest clears its pages faster without them.
 [ -e /guest/command ] || exec tests/guest/boot --numa --qemu '-cpu max,-erms,-fsrm' \
   --kernel 'clearcpuid=rep_good isolcpus=2,3 hugepagesz=1G hugepages=0:1,1:1' tests/guest/numa.sh "$@"
 # shellcheck source=tests/guest/lib.sh
 source tests/guest/lib.sh
 
+patience=${RN_PATIENCE:-30} # a page of 1 GiB takes long to clear
 nodes=/sys/devices/system/node/node
 groups=/sys/fs/cgroup
 nic="driver: nic, device: \"$card\""
@@ -31,7 +33,10 @@ card_on() { echo "$1" >"/sys/bus/pci/devices/$card/numa_node"; }
 # pages KB COUNT...: reserves so many pages of this size on each NUMA node.
 pages() {
   local i=0 count
-  for count in "${@:2}"; do echo "$count" >"$nodes$((i++))/hugepages/hugepages-$1kB/nr_hugepages"; done
+  for count in "${@:2}"; do
+    echo "$count" >"$nodes$i/hugepages/hugepages-$1kB/nr_hugepages"
+    i=$((i + 1))
+  done
 }
 small_pages() { cat "$nodes"?/hugepages/hugepages-2048kB/nr_hugepages | paste -sd ' '; }
 
@@ -66,7 +71,7 @@ runs() {
 }
 serves() {
   runs "$@"
-  stop_node
+  stop_node 8
 }
 
 # refuses NAME TEXT...: check and the start fail, and both say so.
@@ -111,7 +116,7 @@ pods() {
   within 10 another dataplane "$pid"
   check 'the pod moves to node 0, and its next data plane serves' within 10 answers
   same 'there' "$(placement)" 'lcores 1, control 0, MiB 76 0 0'
-  stop_node
+  stop_node 8
   # DPDK overlooks this node, as it does one whose cores all have high numbers.
   pod 2-3 2 76M 0
   serves 'memory of a node without cores' 'lcores 3, control 2, MiB 0 0 76'
@@ -163,7 +168,7 @@ frontend() {
     check "a vhost frontend serves with $mb MiB" peer_calls
     check 'and a peer that comes after the sandbox has closed' peer_calls
     same 'on node 1' "$(placement)" "lcores 3, control 2, MiB 0 $mb 0"
-    stop_node
+    stop_node 8
   done
 }
 

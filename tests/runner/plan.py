@@ -203,6 +203,7 @@ LONG_PROGRAMS = [
     "tests/package/plain.py",
     "tests/package/surroundings.sh",
     "tests/system/hardened.py --long",
+    "tests/system/pinning.py --long",
     "tests/system/python_package.py --long",
     "tests/system/grpc_interop.py",
     "tests/system/attach_kserve.py",

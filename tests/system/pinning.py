@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""usage: tests/system/pinning.py [CASE...]
+"""usage: tests/system/pinning.py [--long] [CASE...]
 
 lcores.cores: auto gives each lcore a core, and the node's other processes keep off it. tests/guest/numa.sh has
-NUMA nodes, isolated cores and control groups.
+NUMA nodes, isolated cores and control groups. --long adds an upgrade, which has time limits.
 
 Prints "ok NAME" or "not ok NAME: why" lines.
 
@@ -16,7 +16,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from cases import case, main
-from nodes import PATIENCE_S, check, until
+from nodes import LONG, PATIENCE_S, check, until
 
 
 def placement(node):
@@ -48,8 +48,9 @@ def the_choice_lasts_through_reloads_upgrades_and_restarts(world):
     said = node.ctl("reload")
     check("lcores.trace_interval" in said and "lcores.cores" not in said, said)
     holds("a reload")
-    node.ctl("upgrade")
-    holds("an upgrade")
+    if LONG:
+        node.ctl("upgrade")
+        holds("an upgrade")
     restart(node, "control")
     holds("a restart of control")
     check(node.pids()["dataplane"] == dataplane, "the data plane was started again")
