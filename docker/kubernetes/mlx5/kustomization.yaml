@@ -18,3 +18,9 @@ patches:
       - op: add
         path: /spec/template/spec/containers/0/securityContext/capabilities/add/-
         value: NET_ADMIN
+
+configMapGenerator:
+  - name: rpcnet-worker
+    namespace: rpcnet
+    behavior: replace
+    files: [node.yaml=config/worker.yaml]
