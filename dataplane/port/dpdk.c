@@ -24,6 +24,8 @@ static const struct rn_sys_call calls[] = {
   RN_SYS_CALL(readv, "a frame comes"),
   RN_SYS_CALL(writev, "a frame goes"),
   RN_SYS_CALL_IF(ioctl, 1, SIOCGIFFLAGS, "whether the interface is up"),
+  RN_SYS_CALL_IF(sendto, 4, 0, "the same by netlink, since DPDK 25.11"),
+  RN_SYS_CALL(recvfrom, "the kernel's response"),
   /* net_memif */
   RN_SYS_CALL(accept, "server: a peer comes"),
   RN_SYS_CALL(memfd_create, "client: memory that it shares with its server"),

@@ -35,6 +35,8 @@
   RN_SYS_CALL_IF(ioctl, 1, SIOCGIFFLAGS, "the link state, from the kernel's interface"), \
   RN_SYS_CALL_IF(ioctl, 1, RDMA_VERBS_IOCTL, "mlx5 asks its kernel driver for counters"), \
   RN_SYS_CALL(getsockopt, "frames that the packet socket lost"), \
+  RN_SYS_CALL_IF(sendto, 4, 0, "net_tap asks for its link by netlink, since DPDK 25.11"), \
+  RN_SYS_CALL(recvfrom, "the kernel's response"), \
   RN_SYS_CALL(readv, "net_tap: a frame comes"), \
   RN_SYS_CALL(writev, "net_tap: a frame goes")
 /* clang-format on */
