@@ -102,7 +102,9 @@ static yyjson_doc *read_status(const struct lookup *l) {
   }
   const char *value = annotation_in(text);
   yyjson_doc *doc = value != NULL ? parse_status(value) : NULL;
-  if (value == NULL)
+  if (value == NULL && strstr(text, "cni.cncf.io/networks-status=") != NULL)
+    append(l, "%s has only the obsolete annotation networks-status: update Multus", path);
+  else if (value == NULL)
     append(l, "%s lacks " ANNOTATION ", which arrives some seconds after a pod's start", path);
   else if (doc == NULL)
     append(l, "%s: the network status is not valid JSON", path);

@@ -74,6 +74,7 @@ TEST(a_wrong_file_names_its_cause) {
     { "k8s.v1.cni.cncf.io/networks=\"n\"", "some seconds after" },
     { "k8s.v1.cni.cncf.io/network-status=\"[{\"", "not valid JSON" },
     { "[{\"name\": ", "not valid JSON" },
+    { "k8s.v1.cni.cncf.io/networks-status=\"[]\"", "update Multus" },
     { "[]", "it has none" },
     { "[7, {\"name\": \"n\", \"ips\": {}}]", "has no ipv4" },
   };
