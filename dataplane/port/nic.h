@@ -143,11 +143,6 @@ void rn_nic_stopping(struct rn_nic *nic);
  * it. */
 void rn_nic_release(struct rn_nic *nic);
 
-/* ---- nic_xstats.c ---- */
-
-/* For rn_nic_look: copies the card's extended statistics to nic->xstats, once a second. */
-void rn_nic_publish(struct rn_nic *nic, uint64_t now_ns);
-
 /* ---- nic_filter.c ---- */
 
 /* For rn_nic_started. In mode owned: the port's MAC address, its VLAN, broadcast, and the groups of

@@ -5,6 +5,7 @@
 #include <net/if.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -241,12 +242,48 @@ static uint64_t look_at_sending(struct rn_nic *nic, uint64_t card_sent, uint64_t
   return now_ns - nic->unsent_ns >= 2 * RN_NS_PER_S ? RN_NS_PER_S : 0;
 }
 
+/* Names are read each time, because a driver may add counters while it runs. After a failure the
+ * page keeps its values, and their age shows it. */
+static void copy_xstats(const struct rn_nic *nic, uint64_t now_ns) {
+  const int room = rte_eth_xstats_get_names(nic->ethdev, NULL, 0);
+  if (room <= 0)
+    return;
+  struct rte_eth_xstat_name *names = calloc((size_t)room, sizeof(*names));
+  struct rte_eth_xstat *values = calloc((size_t)room, sizeof(*values));
+  const int named = names != NULL && values != NULL
+                        ? rte_eth_xstats_get_names(nic->ethdev, names, (unsigned int)room)
+                        : 0;
+  const int count =
+      named > 0 && named <= room ? rte_eth_xstats_get(nic->ethdev, values, (unsigned int)room) : 0;
+  if (count > 0 && count <= room) {
+    struct rn_xstats_round pass = { .page = nic->xstats };
+    for (int i = 0; i < count && i < named; i++)
+      rn_xstats_put(&pass, names[i].name, values[i].value);
+    rn_xstats_end(&pass, now_ns);
+  }
+  free(values);
+  free(names);
+}
+
+/* DPDK's own tools cannot read these counters: the data plane has no telemetry socket, and shares
+ * no memory with secondary processes. */
+static void publish_xstats(struct rn_nic *nic, uint64_t now_ns) {
+  if (nic->xstats == NULL || now_ns < nic->xstats_due_ns)
+    return;
+  if (nic->xstats_due_ns == 0)
+    rn_xstats_open(nic->xstats, nic->name, nic->interface, now_ns);
+  nic->xstats_due_ns = now_ns + RN_NS_PER_S;
+  /* mlx5 would open sockets to ask its kernel driver, which the sandbox refuses. */
+  if (nic->interface[0] == '\0')
+    copy_xstats(nic, now_ns);
+}
+
 bool rn_nic_look(struct rn_nic *nic, uint64_t now_ns) {
   struct rte_eth_stats st;
   look_at_link(nic);
   if (rte_eth_stats_get(nic->ethdev, &st) != 0)
     return false;
-  rn_nic_publish(nic, now_ns);
+  publish_xstats(nic, now_ns);
   nic->missed += st.imissed > nic->card_missed ? st.imissed - nic->card_missed : 0;
   nic->card_missed = st.imissed;
   if (nic->model->tells_reset)
