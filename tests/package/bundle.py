@@ -8,7 +8,7 @@ Each case has namespaces of its own, with an /etc that holds no CA.
 environment:
   RPCNET_BUILD       is used as it is (default: build/release is made). `instructions` needs its target `guarded`
   RPCNET_BUNDLE      a directory with the files that tools/bundle has made of that build
-  RPCNET_OLD_SYSTEM  a conda environment with Python 3.10, glibc 2.34 and CMake (default: micromamba makes build/old-system)
+  RPCNET_OLD_SYSTEM  a conda environment with Python 3.10, glibc 2.34, CMake and uv (default: micromamba makes build/old-system)
 
 example: tests/package/bundle.py af_packet readme
 """
@@ -322,6 +322,7 @@ def instructions():
             run("objcopy", "-O", "binary", "--only-section=.text", path, name)
         check(Path("built").read_bytes() == Path("packed").read_bytes() != b"", f"{built} has other code")
     shutil.copytree(COUNTED / "bench", top / "bench")
+    shutil.copy(top / "lib/librpcnet-app.so.0", top / "libexec/rpcnet/lib")  # for app_limit
     ours, theirs = count(top), json.loads(read(COUNTED / "counts.json"))
     for name in theirs:
         note(f"{name}: {ours[name]} instructions, {theirs[name]} on Debian 13 ({ours[name] / theirs[name] - 1:+.1%})")
@@ -354,10 +355,12 @@ def readme():
 
 
 def pip_places():
-    """the programs also run after pip install --user and --target, and pip removes them again"""
+    """the programs also run after pip install --user and --target, and with uv's links, and pip removes them again"""
     pip = OLD / "bin/python3", "-m", "pip"
-    for option, place in ("--target=target", "target"), ("--user", "home/.local"):
-        run(*pip, "install", "--no-index", "--find-links=dist", option, "rpcnet[node]")
+    run(pip[0], "-m", "venv", "--without-pip", "linked")
+    for place, *command in (("target", *pip, "install", "--target=target"), ("home/.local", *pip, "install", "--user"),
+                            ("linked", OLD / "bin/uv", "pip", "install", "--python=linked", "--link-mode=symlink", "--cache-dir=cache")):
+        run(*command, "--no-index", "--find-links=dist", "rpcnet[node]")
         run(f"{place}/bin/rpcnet-certs", f"{Path(place).name}-tls")
         node = start_node(f"{place}/bin/rpcnetd", "--dev")
         awaits("olleh", f"{place}/bin/rpcnet-call", "localhost:8080", "reverse", "hello")
@@ -375,7 +378,7 @@ def prepare(cases):
     if not (OLD / "bin/python3.10").exists():
         check(shutil.which("micromamba"), "install micromamba, or set RPCNET_OLD_SYSTEM")
         sysroot = "sysroot_linux-" + os.uname().machine.removeprefix("x86_")
-        run("micromamba", "create", "--yes", "--prefix", OLD, "--channel", "conda-forge", "python=3.10", "pip", f"{sysroot}=2.34", "cmake")
+        run("micromamba", "create", "--yes", "--prefix", OLD, "--channel", "conda-forge", "python=3.10", "pip", f"{sysroot}=2.34", "cmake", "uv")
     if instructions in cases:
         run("tools/in-env", "python3", "-B", "tests/package/bundle.py", "--count", stdin=subprocess.DEVNULL)
 

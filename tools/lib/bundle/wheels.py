@@ -49,10 +49,12 @@ def of_package(build: Build, out: Path) -> None:
 
 
 def of_programs(build: Build, archive: Path, taken: list[Path], out: Path) -> None:
-    """pip puts `scripts` into PREFIX/bin, and `data` into PREFIX. So the programs lie as in the archive, and need no launcher."""
+    """An installer puts `data` into its prefix, so the programs lie as in the archive, and need no launcher.
+
+    They are not in `scripts`: uv may only link to the unpacked wheel, which then needs the same layout."""
     info = build.work / f"node-wheel/rpcnet_node-{build.version}.dist-info"
-    for source, place in ("bin", "scripts"), ("libexec", "data/libexec"):
-        shutil.copytree(archive / source, info.with_suffix(".data") / place, copy_function=os.link, ignore=shutil.ignore_patterns("rpcnet-gen"))
+    for name in "bin", "libexec":
+        shutil.copytree(archive / name, info.with_suffix(".data") / "data" / name, copy_function=os.link, ignore=shutil.ignore_patterns("rpcnet-gen"))
     notices.write(info / "licenses", taken, notices.IN_NODE)
     project = {"name": "rpcnet-node", "description": "The node, gateway and tools of rpcnet",
                "classifiers": [line for line in PROJECT["classifiers"] if line.startswith(("Operating System", "Private", "License"))]}
