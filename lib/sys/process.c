@@ -17,6 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "sys/log.h"
 #include "sys/privs.h"
 #include "util/err.h"
 
@@ -100,6 +101,9 @@ static bool child_user(const struct rn_sys_spawn *s) {
     return false;
   if (libraries < 0 || access(path, X_OK) == 0)
     return true;
+  /* The dynamic linker would only report a missing file. */
+  if (faccessat(libraries, ".", X_OK, 0) != 0)
+    rn_warn("user %u may not read the libraries in %s: run chmod -R a+rX on it", getuid(), path);
   snprintf(path, sizeof(path), "/proc/self/fd/%d", libraries);
   return fcntl(libraries, F_SETFD, 0) == 0 && setenv("LD_LIBRARY_PATH", path, 1) == 0;
 }

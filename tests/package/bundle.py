@@ -182,7 +182,7 @@ def hardening():
 
 def af_packet():
     """the manual's commands install a node on af_packet, which is upgraded through the moved link while it answers"""
-    # They are mkdir, tar, ln, cp, systemd-sysusers, rpcnet-certs, sed and systemctl. This test starts the unit's command itself.
+    # They are umask, mkdir, tar, ln, cp, systemd-sysusers, rpcnet-certs, sed and systemctl. This test starts the unit's command itself.
     commands = re.search(r"## From the archive.*?```sh[^\n]*\n(.*?)```", read(ROOT / "docs/operations/install.md"), re.S)[1]
     peer, current = Namespace(), Path("/opt/rpcnet/current")
     sh(f"ip link add ens3 type veth peer name eth0 netns {peer.path}; ip address add 192.0.2.1/24 dev ens3; ip link set ens3 up")
@@ -190,7 +190,8 @@ def af_packet():
     for place in "/opt", "/usr/local/bin", "/var/lib":
         run("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", place)
     os.environ["PATH"] += ":/usr/local/bin"
-    sh("systemctl() { command systemctl --root=/ enable rpcnet; mkdir -m 700 /var/lib/rpcnet; }\n" + commands)
+    sh("umask 077; systemctl() { command systemctl --root=/ enable rpcnet; mkdir -m 700 /var/lib/rpcnet; }\n" + commands)
+    run("rpcnet-gateway", "--version", user="rpcnet-gateway", group="rpcnet-gateway")
     objections = run("systemd-analyze", "verify", *Path("/etc/systemd/system").glob("rpcnet*"))
     check("rpcnet" not in objections, objections)
     node, old = start_node(*re.search("^ExecStart=(.*)", read("/etc/systemd/system/rpcnet.service"), re.M)[1].split()), current.resolve()
@@ -217,6 +218,9 @@ def private_directory():
     """root runs a node from a directory that the node's users cannot reach, whatever LD_LIBRARY_PATH holds"""
     top = unpack("private/release")
     top.parent.chmod(0o700)
+    (top / "libexec/rpcnet/lib").chmod(0o700)  # as pip leaves it under umask 077
+    check(f"may not read the libraries in {top}" in said("rpcnetd", "--dev"), "the node does not name the unreadable directory")
+    run("chmod", "-R", "a+rX", top / "libexec/rpcnet/lib")
     write("other/libssl.so.3", "no library")
     node = start_node("env", f"LD_LIBRARY_PATH={Path.cwd()}/other", "rpcnetd", "--dev")
     run("rpcnetctl", "upgrade")
