@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from rpcnet import errors
 from rpcnet.call import Call, log
-from rpcnet.handlers import _PASSED_ON, Handler, Served
+from rpcnet.handlers import _PASSED_ON, Handler, Served, UnusableResult
 from rpcnet.places import MOST, Places
 from rpcnet.processes import end_child
 
@@ -156,9 +156,9 @@ class _Batch:
     def _answer(self, part: _Part, results: Any) -> None:
         try:
             if isinstance(results, str | bytes | Mapping | Set) or not hasattr(results, "__len__"):
-                raise TypeError(f"a handler of batches returns a list of results, not {type(results).__qualname__}")
+                raise UnusableResult(f"a handler of batches returns a list of results, not {type(results).__qualname__}")
             if len(results := list(results)) != len(part):
-                raise ValueError(f"the handler has returned {len(results)} results for {len(part)} requests")
+                raise UnusableResult(f"the handler has returned {len(results)} results for {len(part)} requests")
         except Exception as error:
             self._fail(part, error)
             return
@@ -168,7 +168,7 @@ class _Batch:
                 self._handler.fail(call, result)
                 continue
             try:
-                responses[call] = self._handler._encode(result)
+                responses[call] = self._handler.encode(result)
             except BaseException as error:
                 self._handler.fail(call, error)
         for call, response in responses.items():  # in one burst, so that they share the node's wake-ups

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import functools
 import json
+import math
 from collections.abc import Callable
 from typing import Any, Literal, NoReturn, TypeAlias
 
@@ -22,6 +23,12 @@ def _refuse_constant(name: str) -> NoReturn:
     raise ValueError(f"JSON has no {name}")
 
 
+def _finite(text: str) -> float:
+    if math.isinf(number := float(text)):
+        raise ValueError("a number is too large for a float")
+    return number
+
+
 def _plain(value: Any) -> Any:
     if hasattr(value, "tolist"):  # the arrays and numbers of numpy and PyTorch
         return value.tolist()
@@ -31,6 +38,7 @@ def _plain(value: Any) -> Any:
 
 
 _DECODER = json.JSONDecoder(parse_constant=_refuse_constant)
+_REQUEST_DECODER = json.JSONDecoder(parse_constant=_refuse_constant, parse_float=_finite)
 _ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain)
 
 
@@ -39,10 +47,18 @@ def to_json(value: Any) -> bytes:
     return _ENCODER.encode(value).encode(errors="backslashreplace")
 
 
-def from_json(data: bytes, classes: tuple[type, ...] = ()) -> Any:
-    """Raises ValueError unless the bytes are JSON, and of one of the classes if there are any."""
+def from_json(data: bytes, classes: tuple[type, ...] = (), is_request: bool = False) -> Any:
+    """Raises ValueError unless the bytes are JSON, and of one of the classes if there are any.
+
+    A request must also be free of values that would break its handler, and a whole batch with it: infinity, and half of a surrogate pair.
+    """
     try:
-        value = _DECODER.decode(data.decode().removeprefix("\ufeff"))
+        text = data.decode().removeprefix("\ufeff")
+        value = (_REQUEST_DECODER if is_request else _DECODER).decode(text)
+        if is_request and "\\" in text and ("\\ud" in text or "\\uD" in text):
+            _ENCODER.encode(value).encode()
+    except UnicodeEncodeError:
+        raise ValueError("expected JSON: a string has half of a surrogate pair") from None
     except (ValueError, RecursionError) as why:
         raise ValueError(f"expected JSON: {why}") from None
     if classes and type(value) not in classes:
@@ -80,7 +96,7 @@ def decoder(name: str, function: Callable[..., Any], takes: Takes, of_items: boo
         log.warning("%s: the handler gets %s, but its annotation names another type: write takes=%s in its decorator", name,
                     {None: "bytes", "text": "str", "json": "plain values of JSON"}[takes], advice)
         classes = ()
-    return None if takes is None else bytes.decode if takes == "text" else functools.partial(from_json, classes=classes)
+    return None if takes is None else bytes.decode if takes == "text" else functools.partial(from_json, classes=classes, is_request=True)
 
 
 def encoder(name: str, takes: Takes, returns: Returns) -> Callable[[Any], Any] | None:

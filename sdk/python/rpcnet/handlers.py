@@ -29,6 +29,10 @@ END_WAIT_S = 1.0
 _PASSED_ON = (Code.CANCELLED, Code.DEADLINE_EXCEEDED, Code.UNAVAILABLE)
 
 
+class UnusableResult(Exception):
+    """The handler has raised nothing, but its result cannot be sent. The text is for the caller."""
+
+
 def _is(test: Callable[[Any], bool], function: Callable[..., Any]) -> bool:
     """Looks behind decorators and callable objects too."""
     return test(function) or test(inspect.unwrap(function)) or test(type(function).__call__)
@@ -62,7 +66,7 @@ def _end_wait(call: Call) -> float:
 
 
 def _raw(result: Any) -> Any:
-    return b"" if result is None else flat(result)
+    return result if type(result) is bytes else b"" if result is None else flat(result)
 
 
 def _fail(call: Call, code: Code, text: str, details: bytes = b"") -> None:
@@ -114,6 +118,15 @@ class Handler(Served):
         except ValueError as why:
             raise errors.InvalidArgument(f"Serialization error: {why}") from None
 
+    def encode(self, result: Any) -> Any:
+        try:
+            data = self._encode(result)
+            return data.encode() if type(data) is str and not data.isascii() else data  # half of a surrogate pair fails here
+        except errors.Error:
+            raise
+        except Exception as why:
+            raise UnusableResult(f"the handler's result cannot be encoded ({type(why).__qualname__})") from why
+
     def _invoke(self, request: Any, call: Call | list[Call]) -> Any:
         return self.function(request) if self._count == 1 else self.function(request, call) if self._count == 2 else self.function()
 
@@ -134,7 +147,7 @@ class Handler(Served):
 
     def answer(self, call: Call, data: bytes) -> None:
         try:
-            result = self._encode(self._invoke(self.decode(data), call))
+            result = self.encode(self._invoke(self.decode(data), call))
             call._settle()
             call._reply(result)
         except BaseException as error:
@@ -142,7 +155,7 @@ class Handler(Served):
 
     async def answer_async(self, call: Call, data: bytes) -> None:
         try:
-            result = self._encode(await self._invoke(self.decode(data), call))
+            result = self.encode(await self._invoke(self.decode(data), call))
             call._settle()
             call._reply(result)
         except BaseException as error:
@@ -172,7 +185,7 @@ class Handler(Served):
     def _responses(self, result: Any) -> Any:
         if self.gives_stream:
             return items_of(result) if self.typed is None else typed_items_of(result, self._encode)
-        return (result,) if self._encode is not _raw or len(_raw(result)) else ()
+        return (result,) if self._encode is not _raw or len(self.encode(result)) else ()
 
     def _only(self, request: Any, items: Items[Any]) -> Any:
         """Returns the one request. A caller sends none in place of one without bytes."""
@@ -193,7 +206,7 @@ class Handler(Served):
                 result = self._as_response(error)
             try:
                 for item in self._responses(result):
-                    data = self._encode(item)
+                    data = self.encode(item)
                     while not self._offer(call, items, data):
                         items._writable.wait()
             finally:
@@ -207,7 +220,7 @@ class Handler(Served):
         call._items = None
 
     async def _send_async(self, call: Call, items: Items[Any], item: Any) -> None:
-        data = self._encode(item)
+        data = self.encode(item)
         while not self._offer(call, items, data):
             await items._writable.wait()
 
@@ -263,7 +276,8 @@ class Handler(Served):
                 return
         except Exception as other:  # the error itself cannot be encoded
             error = other
-        _fail(call, Code.INTERNAL, f"Internal error: the handler raised {type(error).__qualname__}")
+        what = str(error) if isinstance(error, UnusableResult) else f"the handler raised {type(error).__qualname__}"
+        _fail(call, Code.INTERNAL, f"Internal error: {what}")
         if not logs:
             return
         log.error("%s: the handler failed", self.name, exc_info=error)

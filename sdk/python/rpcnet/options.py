@@ -134,7 +134,7 @@ def directors(word: str | None) -> int:
 
 
 def _header(value: Any) -> Any:
-    """A trace header as text that C can read. What is no printable ASCII stays invalid, but spoils only its own entry."""
+    """A trace header as text that C can read. A character outside printable ASCII stays invalid, but spoils only its own entry."""
     if isinstance(value, bytes):
         value = value.decode("latin-1")
     if isinstance(value, str) and (not value.isascii() or "\0" in value):

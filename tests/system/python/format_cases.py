@@ -30,6 +30,10 @@ async def text_and_json(_):
     service.method("not_a_number", returns="json")(functools.partial(_returning, float("nan")))
     service.method("converted", takes=int, returns=hex)(lambda number: number + 1)
     service.method("first_byte", takes=lambda data: data[0])(hex)
+    service.method("inverse", takes=lambda data: 1 / int(data))(str)
+    service.method("no_text", takes="text")(lambda text: {"text": text})
+    service.method("half_a_pair")(lambda: "\ud83d")
+    service.batch("no_results")(lambda _: [])
     service.stream("json_total", takes="json")(lambda numbers: {"sum": sum(numbers)})
 
     @service.method(takes="json")
@@ -43,19 +47,23 @@ async def text_and_json(_):
     async with service, rpcnet.AsyncClient(timeout=PATIENCE_S) as client:
         same([await client.call("as_text", "café"), await client.call("no_request"), await client.call("converted", "15")],
              ["query: café".encode(), b'{"x":[0,1]}', b"0x10"])
-        for value in None, "", "é\ud800", 2**70, [1.5, {"a": False}]:
+        for value in None, "", "é😀", "\\ud800 1e999", 1e308, 10**400, 2**70, [1.5, {"a": False}]:
             same(await client.call_json("as_json", value), value)
+        same(await client.call("as_json", r'["\ud83d\ude00", 1e-999]'), '["😀",0.0]'.encode())
         same([await client.call_json("halved", value) for value in (3, 0.5, None)], [{"half": 1.5}, {"half": 0.25}, {"half": None}])
         same([json.loads(item) async for item in client.stream("json_words", "a b")], [{"word": "a"}, {"word": "b"}])
         same([item async for item in client.stream("json_total", ["1", "2"])], [b'{"sum":3}'])
         for method, request, text in [("as_text", b"\xff", "utf-8"), ("converted", "x", "invalid literal"), ("halved", '"3"', "not a string"),
-                                      ("halved", "true", "not a boolean"), ("first_byte", "", "IndexError"),
+                                      ("halved", "true", "not a boolean"), ("first_byte", "", "IndexError"), ("inverse", "0", "ZeroDivisionError"),
+                                      *(("as_json", wrong, "surrogate") for wrong in (r'"\ud83d"', r'[{"\uDE00": 1}]')),
+                                      *(("as_json", wrong, "too large") for wrong in ("1e999", "[-2.5E+308]", "9" * 210 + "e99")),
                                       *(("as_json", wrong, "expected JSON") for wrong in ("", "cat", "NaN", "1 2", b'"\xff"', "[" * 100_000))]:
             with raises(rpcnet.InvalidArgument, text):
                 await client.call(method, request)
         with raises(rpcnet.InvalidArgument, "expected JSON"):
             await anext(client.stream("json_total", ["1", "x"]))
-        for method, text in ("not_a_number", "raised ValueError"), ("as_text", "cannot be decoded"):
+        for method, text in [*((name, "result cannot be encoded") for name in ("not_a_number", "no_text", "half_a_pair")),
+                             ("no_results", "0 results for 1 requests"), ("as_text", "cannot be decoded")]:
             with logged(), raises(rpcnet.Internal, text):
                 await client.call_json(method)
         for method, request, response in ("halved", "3", '{"half":1.5}'), ("as_text", "cat", "query: cat"):

@@ -26,7 +26,8 @@ def handler_raises(scene):
         for what, name in ("key", "KeyError"), ("number", "TypeError"), ("exit", "SystemExit"), ("downstream", "Unimplemented"):
             with raises(rpcnet.Internal) as caught:
                 scene.client.call(method, what)
-            same(str(caught.error), f"Internal error: the handler raised {name}")
+            text = f"the handler's result cannot be encoded ({name})" if what == "number" else f"the handler raised {name}"
+            same(str(caught.error), f"Internal error: {text}")
     scene.served.awaits("KeyError: 'a secret'", 2)
     check("throw_async: the handler failed\nTraceback" in scene.served.log(), scene.served.log())
 
