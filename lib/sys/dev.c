@@ -134,6 +134,8 @@ bool rn_dev_runs(uint16_t port) {
   return find(port, RN_DEV_ADMIN, path);
 }
 
+#define NO_NODE "/RPCNET_DEV="
+
 void rn_dev_socket(const char *standard, const char *name, char out[RN_DEV_PATH_BYTES]) {
   const char *chosen = secure_getenv("RPCNET_DEV");
   if (chosen == NULL || chosen[0] == '\0') {
@@ -141,8 +143,12 @@ void rn_dev_socket(const char *standard, const char *name, char out[RN_DEV_PATH_
       snprintf(out, RN_DEV_PATH_BYTES, "%s", standard);
   } else if (port_of(chosen) == 0 || !find(port_of(chosen), name, out)) {
     /* Only root could make this path, and the error that names it shows the cause. */
-    snprintf(out, RN_DEV_PATH_BYTES, "/(RPCNET_DEV=%.20s)", chosen);
+    snprintf(out, RN_DEV_PATH_BYTES, NO_NODE "%.20s", chosen);
   }
+}
+
+const char *rn_dev_socket_name(const char *path) {
+  return strncmp(path, NO_NODE, strlen(NO_NODE)) == 0 ? path + 1 : path;
 }
 
 bool rn_dev_is_localhost(const struct rn_target *server) {

@@ -39,6 +39,8 @@ bool rn_dev_runs(uint16_t port);
  *   3. the node on RN_DEV_PORT, or else the one with the lowest port
  *   4. the machine's node, so that the error names it */
 void rn_dev_socket(const char *standard, const char *name, char out[RN_DEV_PATH_BYTES]);
+/* The path as an error shows it: "RPCNET_DEV=PORT" if that node does not run. */
+const char *rn_dev_socket_name(const char *path);
 
 /* Whether the server is written as localhost, 127.0.0.1 or ::1. */
 bool rn_dev_is_localhost(const struct rn_target *server);

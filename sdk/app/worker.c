@@ -17,6 +17,7 @@
 
 #include "sys/channel.h"
 #include "sys/clock.h"
+#include "sys/dev.h"
 #include "sys/event.h"
 #include "util/err.h"
 
@@ -178,7 +179,7 @@ int rn_app_thread_connect(struct rn_app_thread *w) {
                           app->socket);
     return RN_ERR_SYS;
   }
-  rn_app_thread_trouble(w, "%s: %s%s", app->socket, strerror(why),
+  rn_app_thread_trouble(w, "%s: %s%s", rn_dev_socket_name(app->socket), strerror(why),
                         why == ENOENT || why == ECONNREFUSED ? ": no rpcnet node is running there"
                                                              : "");
   return RN_ERR_AGAIN;

@@ -195,7 +195,7 @@ def cluster(machine: Machine) -> None:
     ada.start("RPCNET_DEV=8082 example-hello")
     ada.awaits("RPCNET_DEV=8082 rpcnetctl apps", "greet")
     ada.awaits("rpcnet-call localhost:8080 greet Ada", "Hello, Ada!")
-    ada.sees("RPCNET_DEV=8083 rpcnetctl status", "RPCNET_DEV=8083", 1)
+    ada.sees("RPCNET_DEV=8083 rpcnetctl status", "rpcnetctl: RPCNET_DEV=8083: no node", 1)
     os.killpg(nodes[0].pid, signal.SIGKILL)
     ada.awaits("rpcnetctl status", "dev-8081")
 

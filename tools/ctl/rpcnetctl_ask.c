@@ -8,6 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "sys/dev.h"
 #include "tools/ctl/rpcnetctl.h"
 #include "util/text.h"
 
@@ -38,7 +39,7 @@ static struct {
 
 int rn_ctl_fail(const char *socket_path, const char *what) {
   if (!quiet.is_on)
-    fprintf(stderr, "rpcnetctl: %s: %s\n", socket_path, what);
+    fprintf(stderr, "rpcnetctl: %s: %s\n", rn_dev_socket_name(socket_path), what);
   else if (quiet.why != NULL)
     snprintf(quiet.why, quiet.why_bytes, "%s", what);
   return -1;
