@@ -51,7 +51,8 @@ static void check_with(struct rn_config_load *l, const struct rn_config *running
                      "(configuration.md) keep their values:");
 }
 
-/* running: NULL for a start. *file has the values of the text alone. Only a node has required keys. */
+/* running: NULL for a start. *file has the values of the text alone. Only a node has required
+ * keys. */
 static int load(const char *bytes, size_t len, bool of_node, const struct rn_config *running,
                 struct rn_config *file, struct rn_config *out, struct rn_config_errors *errs) {
   struct rn_config_load *l = calloc(1, sizeof(*l));

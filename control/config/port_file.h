@@ -1,4 +1,5 @@
-/* control/config/port_file.h: a configuration file for a program that opens a port, but is no node. */
+/* control/config/port_file.h: a configuration file for a program that opens a port, but is no
+ * node. */
 #pragma once
 #include "control/config/config.h"
 

@@ -13,7 +13,7 @@ struct rn_pages_size {
 };
 extern const struct rn_pages_size rn_pages_sizes[RN_PAGES_SIZES]; /* the smallest first: 2 MiB */
 
-/* What is wanted of one NUMA node. */
+/* The memory wanted of one NUMA node. */
 struct rn_pages_part {
   int node; /* -1: any */
   int64_t wanted_mb, taken_mb;

@@ -1,5 +1,6 @@
 /* control/supervisor/parent.h: rpcnetd's own state. One thread, one poll loop; takes no input but
- * signals, its children's ends, and the requests of control/shared/parent_msg.h and parent_vhost.h. */
+ * signals, its children's ends, and the requests of control/shared/parent_msg.h and
+ * parent_vhost.h. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>

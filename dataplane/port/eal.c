@@ -218,7 +218,7 @@ static int keep_page(const struct rte_memseg_list *list, const struct rte_memseg
 /* Makes the heap of a NUMA node grow to wanted_mb, or as far as it can. It asks for one block, for
  * which DPDK finds the smallest page size that suffices. If that fails, it goes page by page. */
 static void grow_heap(int node, size_t wanted_mb) {
-  void **blocks = NULL; /* each begins with a pointer to the one before */
+  void **blocks = NULL; /* each begins with a pointer to the previous block */
   bool at_once = true;
   for (size_t mb; (mb = heap_mb(node)) < wanted_mb;) {
     void **block =

@@ -45,7 +45,8 @@ uint32_t rn_quic_conns_next(const struct rn_quic *q, uint32_t from, bool *found,
                             struct rn_quic_conn_info *out);
 
 /* The packets lost on the way from A to B are the growth of B's `missing`, less that of A's
- * `skipped`. Both count modulo 2^64 from an arbitrary start, and are 0 while c is idle and packed. */
+ * `skipped`. Both count modulo 2^64 from an arbitrary start, and are 0 while c is idle and
+ * packed. */
 struct rn_quic_packets {
   uint64_t sent;
   uint64_t declared_lost; /* by RFC 9002 section 6.1 */

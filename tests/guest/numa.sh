@@ -30,7 +30,7 @@ use() {
   configure "${2:-$nic}, mode: owned, addresses: [10.0.0.1/24]" 'memory: { hugepages: true }' "lcores: { $1 }" 'limits: { connections: 64 }'
 }
 card_on() { echo "$1" >"/sys/bus/pci/devices/$card/numa_node"; }
-# pages KB COUNT...: reserves so many pages of this size on each NUMA node.
+# pages KB COUNT...: reserves COUNT pages of this size on each NUMA node.
 pages() {
   local i=0 count
   for count in "${@:2}"; do
@@ -74,7 +74,7 @@ serves() {
   stop_node 8
 }
 
-# refuses NAME TEXT...: check and the start fail, and both say so.
+# refuses NAME TEXT...: check and the start fail, and both print each TEXT.
 refuses() {
   check "$1: check names the cause" fails_with "${@:2}" -- port check
   check "$1: so does the start" fails_with "${@:2}" -- start

@@ -154,7 +154,7 @@ def lose_server(s, number, text, *options):
 
 
 def killed(s):
-    """the call of a killed server says so, and an idempotent one and those that had not run go to another worker"""
+    """the call of a killed server names that cause, and an idempotent one and those that had not run go to another worker"""
     lose_server(s, signal.SIGKILL, "it closed the connection")
 
 

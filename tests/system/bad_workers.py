@@ -69,7 +69,7 @@ def each(service):
 
 
 async def failed_share(client, method, calls, seconds, timeout=30):
-    """Makes at least so many calls, for at least so long."""
+    """Makes calls until both their number and their time are reached."""
     outcomes, loop = [], asyncio.get_running_loop()
     end = loop.time() + seconds
 

@@ -8,7 +8,8 @@
 #include "util/err.h"
 
 /* The two ends count at different moments, and a loss shows only when a later packet arrives. So a
- * connection is read until its losses stay the same. Under heavy loss the last reading has to do. */
+ * connection is read until its losses stay the same. Under heavy loss the last reading has to
+ * do. */
 #define READINGS_ALIKE 3u
 #define READINGS_MOST  10u
 #define ASKS_AT_ONCE   32u /* the census must not overflow a queue itself */

@@ -1,8 +1,8 @@
 /* tools/bench/census.h: counts the packets of each connection at both ends, before and after a run.
  *
- * QUIC's own count of losses would not do: it leaves out ACKs, takes late packets for lost ones, and
- * knows only one direction. So the client calls rpcnet.counters. In each direction, the loss is the
- * packet numbers that the receiver misses, less those that the sender has skipped. */
+ * QUIC's own count of losses would not do: it leaves out ACKs, takes late packets for lost ones,
+ * and knows only one direction. So the client calls rpcnet.counters. In each direction, the loss is
+ * the packet numbers that the receiver misses, less those that the sender has skipped. */
 #pragma once
 #include "quic/inspect.h"
 #include "rpc/client.h"

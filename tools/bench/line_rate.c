@@ -11,8 +11,8 @@
 #include "loss_search.h"
 #include "util/err.h"
 
-/* The search climbs from a load that any link carries. Calls are not dropped like frames, so a trial
- * at the link's rate could leave a backlog of minutes. */
+/* The search climbs from a load that any link carries. Calls are not dropped like frames, so a
+ * trial at the link's rate could leave a backlog of minutes. */
 #define FIRST_PER_S       1000.0
 #define FIRST_BYTES_PER_S 5e5
 #define LOWEST_SHARE      0.05 /* of the highest load with any loss: no result is sought below it */

@@ -51,7 +51,7 @@ static const struct loss_load *highest_passed(const struct loss_search *s,
   return found;
 }
 
-/* A phase begins with the result of the one before, and goes down from there in growing steps. */
+/* A phase begins with the result of the previous phase, and goes down in growing steps. */
 static double seek_lower_bound(const struct loss_search *s, struct loss_goal *g) {
   const struct loss_load *earlier = highest_passed(s, g, 0);
   const uint32_t tries = g->tries++;

@@ -120,8 +120,8 @@ int bench_port_parse(const char *spec, uint32_t mtu, uint32_t count, struct rn_c
   return err;
 }
 
-/* The answer to one queue's question for a neighbour may come to any queue. If a note finds no room,
- * that queue asks again. */
+/* The answer to one queue's question for a neighbour may come to any queue. If a note finds no
+ * room, that queue asks again. */
 static void overhear(void *ctx, enum rn_net_kind kind, const struct rn_dgram *d,
                      const struct rn_net_meta *m) {
   struct device *dev = ((struct bench_port *)ctx)->device;
@@ -237,7 +237,8 @@ static int open_device(struct device *dev, char *why, size_t why_bytes) {
     snprintf(why, why_bytes, "the port cannot be opened");
     return RN_ERR_SYS;
   }
-  /* DPDK's own lcores only sleep. They put the memory of each queue on the NUMA node of its core. */
+  /* DPDK's own lcores only sleep. They put the memory of each queue on the NUMA node of its
+   * core. */
   struct rn_eal_config eal = { .lcore_count = dev->attached.cores[0] >= 0 ? dev->count : 1,
                                .grant = &dev->attached.grant,
                                .memory_mb = rn_config_packet_memory_mb(c),

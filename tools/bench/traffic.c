@@ -10,7 +10,8 @@
 
 #include "bench.h"
 
-/* Preamble, header, checksum and the gap between frames. No QUIC packet is short enough for padding. */
+/* Preamble, header, checksum and the gap between frames. No QUIC packet is short enough for
+ * padding. */
 #define ETHERNET_BYTES (8 + 14 + 4 + 12)
 #define VLAN_BYTES     4
 #define UDP4_BYTES     28

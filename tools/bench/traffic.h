@@ -61,7 +61,8 @@ struct bench_rates traffic_rates(const struct bench_options *o, const struct ben
 struct bench_rates traffic_peak(const struct bench_options *o, const struct bench_traffic *t,
                                 double seconds);
 double traffic_busiest_lcore_pct(const struct bench_traffic *t);
-/* True if the load has reached only a part of the node. Then `out` has the figures and the remedy. */
+/* True if the load has reached only a part of the node. Then `out` has the figures and the
+ * remedy. */
 bool traffic_is_uneven(const struct bench_options *o, const struct bench_traffic *t, char *out,
                        size_t out_bytes);
 

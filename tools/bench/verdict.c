@@ -4,8 +4,9 @@
 #include <inttypes.h>
 #include <math.h>
 
-/* Congestion control turns most overload into waiting calls, and not into loss. So a trial also fails
- * if its backlog grows by more than this share of its calls, or if as many were never sent. */
+/* Congestion control turns most overload into waiting calls, and not into loss. So a trial also
+ * fails if its backlog grows by more than this share of its calls, or if as many were never
+ * sent. */
 #define BEHIND_SHARE  0.005
 #define BEHIND_CALLS  2 /* for rounding */
 #define LINK_FULL_PCT 95
@@ -32,7 +33,8 @@ enum line_fault line_fault_of(const struct bench_options *o, const struct bench_
 #define BLAME(who, ...)                                                                            \
   (limit.side = (who), snprintf(limit.evidence, sizeof(limit.evidence), __VA_ARGS__))
 
-/* Drops go before busy time: a loop that polls is busy long before it is full, with smaller bursts. */
+/* Drops go before busy time: a loop that polls is busy long before it is full, with smaller
+ * bursts. */
 struct line_limit line_limit_of(const struct bench_options *o, const struct line_trial *lower,
                                 const struct line_trial *upper) {
   const struct bench_traffic *t = &upper->traffic;

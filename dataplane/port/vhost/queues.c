@@ -12,7 +12,7 @@
 #include "dataplane/port/ethdev.h"
 #include "sys/log.h"
 
-#define SETTLED    5u /* checks in a row before a lack counts: a peer enables its pairs one by one */
+#define SETTLED    5u /* checks in a row before a lack counts: a peer enables pairs one by one */
 #define RING_ALIGN 4096u
 
 static struct lane {

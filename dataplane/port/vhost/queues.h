@@ -7,7 +7,7 @@
  *   a frontend's peer has fewer  no message tells that. An lcore whose frames stay in its ring
  *                                sends by pair 0, until the peer takes them
  *
- * An lcore never waits for a transmit queue that another one is using: it takes the queue for full.
+ * An lcore never waits for a transmit queue that another lcore uses: it takes the queue for full.
  * This serves the one port of a process. Functions with a queue belong to that queue's lcore. */
 #pragma once
 #include "dataplane/port/port.h"
