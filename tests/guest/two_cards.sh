@@ -9,14 +9,14 @@ case ${1:-} in
   exit 0
   ;;
 esac
-[ -e /guest/command ] || exec tests/guest/boot tests/guest/two_cards.sh
+[ -e /guest/command ] || exec tests/guest/boot --own-time tests/guest/two_cards.sh
 # shellcheck source=tests/guest/lib.sh
 source tests/guest/lib.sh
 ip -n far link set far netns $$
 
 configure 'driver: nic, device: near, mode: owned, addresses: [10.0.0.1/24]' 'memory: { hugepages: true }' 'lcores: { count: 2 }'
 check "port init for the node" port init
-check 'the node starts' start_node
+check 'rpcnetd starts' start_node
 check 'and has a link' within 10 link_up
 
 cat >"$work/bench.yaml" <<'YAML'
@@ -26,12 +26,12 @@ lcores: { cores: [0, 1] }
 YAML
 check 'port init for the client' "$build/tools/rpcnetctl" port init --config "$work/bench.yaml"
 "$build/tools/bench/rpcnet-bench" capacity 10.0.0.1:8080 --config "$work/bench.yaml" --loss 0,0.5 --payload 10000 --report "$work/report" \
-  --connections 20 --duration 2 --confirm 10 --width 40 --spin 0 2>&1 | sed -u 's/^/# /'
+  --connections 20 --warmup 0.02 --duration 0.1 --confirm 0.2 --width 50 --spin 0 2>&1 | sed -u 's/^/# /'
 same 'the search ends' $? 0
 for text in '^client .*net_e1000_igb.* pinned to 0,1' '^node .*nic, 2 lcores' '^link  *1 Gbit/s' '10000  PDR 0.5 %  *[1-9]'; do
   check "the table has $text" grep -q "$text" "$work/report.txt"
 done
-same 'both lcores have load' "$(grep -c '^uneven' "$work/report.txt")" 0
+check "both lcores have load" grep -q '"uneven":null' "$work/report.json"
 check 'the plot has the link' grep -q 'share of the link' "$work/report.svg"
 check 'the node ends' stop_node
 [ "$failures" = 0 ]

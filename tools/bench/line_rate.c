@@ -103,7 +103,7 @@ static const struct line_trial *run_trial(struct runner *r, const char *purpose,
 static bool pursue(struct runner *r, const char *purpose, struct loss_goal *goal) {
   for (struct loss_load load; loss_search_next(&r->search, goal, &load);) {
     const struct line_trial *t = run_trial(r, purpose, load.per_s, load.trial_s);
-    /* A pause that would vanish in a confirmation is enough to put a shorter trial behind. */
+    /* This may have been a pause. A second short trial costs less than the long ones that would show it. */
     if (t != NULL && t->fault == LINE_BEHIND && load.trial_s < r->search.final_s) {
       line_print_outcome(&r->report, t, false);
       t = run_trial(r, purpose, load.per_s, load.trial_s);
@@ -224,6 +224,7 @@ static void measure_all(struct runner *r) {
     write_files(r);
   }
   (o->json ? line_write_json : line_write_table)(&r->report, stdout);
+  fflush(stdout);
   if (!all_found)
     stop(r, RN_ERR_LIMIT, "a payload has no result", "even the lowest load fails");
 }

@@ -12,12 +12,29 @@ static double sample(const struct loss_load *l) {
 }
 
 /* A small sample fails only if it has already lost more than a full one may. */
-bool loss_passes(const struct loss_load *l, double ratio) {
+static bool is_within(const struct loss_load *l, double ratio) {
   const double allowed = ratio * fmax(1, LOSS_SAMPLE / fmax(1, sample(l)));
-  bool passes = !l->overloaded;
+  bool passes = true;
   for (enum bench_direction d = 0; d < BENCH_DIRECTIONS; d++)
     passes &= (double)l->lost[d] <= allowed * (double)l->packets[d];
   return passes;
+}
+
+bool loss_passes(const struct loss_load *l, double ratio) {
+  return !l->overloaded && is_within(l, ratio);
+}
+
+/* A pause can overload a short trial, and vanish in one of full length. A loss would not vanish. */
+static bool is_doubtful(const struct loss_search *s, const struct loss_load *l, double ratio) {
+  return l->overloaded && l->trial_s < s->final_s && is_within(l, ratio);
+}
+
+static bool has_failed(const struct loss_search *s, const struct loss_load *l, double ratio) {
+  for (uint32_t i = 0; i < s->count && is_doubtful(s, l, ratio); i++) {
+    if (s->loads[i].per_s == l->per_s && s->loads[i].trial_s == s->final_s)
+      return false; /* that trial decides */
+  }
+  return !loss_passes(l, ratio);
 }
 
 static double phase_s(const struct loss_search *s, uint32_t phase) {
@@ -31,7 +48,7 @@ static const struct loss_load *lowest_failed(const struct loss_search *s,
                                              const struct loss_goal *g) {
   const struct loss_load *found = NULL;
   for (const struct loss_load *l = s->loads; l < s->loads + s->count; l++) {
-    if (l->per_s >= g->lowest_per_s && !loss_passes(l, g->ratio) &&
+    if (l->per_s >= g->lowest_per_s && has_failed(s, l, g->ratio) &&
         (found == NULL || l->per_s <= found->per_s))
       found = l;
   }
@@ -77,7 +94,9 @@ static double next_load(const struct loss_search *s, struct loss_goal *g) {
     return lower;
   if (g->upper == NULL)
     return lower < LOSS_MOST_PER_S ? fmin(EXPANSION * lower, LOSS_MOST_PER_S) : 0;
-  return lower < g->upper->per_s * (1 - s->width) ? sqrt(lower * g->upper->per_s) : 0;
+  if (lower < g->upper->per_s * (1 - s->width))
+    return sqrt(lower * g->upper->per_s);
+  return g->phase == FINAL && is_doubtful(s, g->upper, g->ratio) ? g->upper->per_s : 0;
 }
 
 bool loss_search_next(const struct loss_search *s, struct loss_goal *g, struct loss_load *trial) {

@@ -234,7 +234,9 @@ static uint32_t find_udp_ports(struct device *dev, const struct rn_addr *to) {
 static int open_device(struct device *dev, char *why, size_t why_bytes) {
   struct rn_config *c = &dev->config;
   if (rn_port_attach(&dev->attached, c) != RN_OK) {
-    snprintf(why, why_bytes, "the port cannot be opened");
+    snprintf(why, why_bytes,
+             "the port cannot be opened; rpcnetctl port check and port init take the same "
+             "--config, or DRIVER:DEVICE");
     return RN_ERR_SYS;
   }
   /* DPDK's own lcores only sleep. They put the memory of each queue on the NUMA node of its

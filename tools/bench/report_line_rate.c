@@ -106,6 +106,8 @@ static void write_row(const struct line_rate *l, const struct line_row *row, FIL
     fprintf(out, "%9s    %2.0f %% of it", "",
             100 * row->below[i].offered_per_s / row->lower.offered_per_s);
     write_figures(l, &row->below[i], out);
+    if (row->below[i].fault != LINE_NO_FAULT)
+      fprintf(out, "  (%s)", line_fault_names[row->below[i].fault]);
     fprintf(out, "\n");
   }
 }
@@ -121,6 +123,9 @@ void line_write_table(const struct line_rate *l, FILE *out) {
     write_row(l, &l->rows[i], out);
   fprintf(out, "\n");
   for (const struct line_row *row = l->rows; row < l->rows + l->row_count; row++) {
+    if (traffic_exceeds_link(l->o, &row->lower.traffic, row->lower.seconds))
+      fprintf(out, "%u B, %s is above the link's speed: check --link-speed\n", row->payload_bytes,
+              row->name);
     if (row->upper.offered_per_s > 0)
       fprintf(out, "%u B, %s failed at %.0f RPC/s. %s: %s\n", row->payload_bytes, row->name,
               row->upper.offered_per_s, row->limit.side, row->limit.evidence);

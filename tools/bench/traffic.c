@@ -59,6 +59,12 @@ struct bench_rates traffic_peak(const struct bench_options *o, const struct benc
                                .loss_pct = fmax(tx.loss_pct, rx.loss_pct) };
 }
 
+bool traffic_exceeds_link(const struct bench_options *o, const struct bench_traffic *t,
+                          double seconds) {
+  return traffic_rates(o, t, seconds, BENCH_RX).link_pct >
+         120; /* a shaper may not count overhead */
+}
+
 /* ---- the node's lcores ---- */
 
 double traffic_busiest_lcore_pct(const struct bench_traffic *t) {

@@ -60,6 +60,9 @@ struct bench_rates traffic_rates(const struct bench_options *o, const struct ben
 /* Each figure of the direction in which it is higher. */
 struct bench_rates traffic_peak(const struct bench_options *o, const struct bench_traffic *t,
                                 double seconds);
+/* True if more has arrived than the link's speed allows, so that this speed is wrong. */
+bool traffic_exceeds_link(const struct bench_options *o, const struct bench_traffic *t,
+                          double seconds);
 double traffic_busiest_lcore_pct(const struct bench_traffic *t);
 /* True if the load has reached only a part of the node. Then `out` has the figures and the
  * remedy. */

@@ -49,7 +49,7 @@ struct line_limit line_limit_of(const struct bench_options *o, const struct line
   struct line_limit limit;
   if (upper->offered_per_s == 0)
     BLAME("unknown", "no load has failed");
-  else if (link_pct >= LINK_FULL_PCT)
+  else if (link_pct >= LINK_FULL_PCT && !traffic_exceeds_link(o, &lower->traffic, lower->seconds))
     BLAME("link", "it was %.1f %% full", link_pct);
   else if (upper->refused > 0)
     BLAME("node", "it answered %" PRIu64 " calls with an error", upper->refused);

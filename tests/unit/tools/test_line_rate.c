@@ -20,12 +20,13 @@ static struct model {
 static struct loss_search search;
 static struct rn_rng rng;
 static uint32_t confirmations;
+static double disturbed_per_s; /* short trials at this load fall behind */
 
 static double find(double ratio, double lowest_per_s) {
   struct loss_goal goal = { .ratio = ratio, .lowest_per_s = lowest_per_s, .confirms = ratio < 1 };
   for (struct loss_load t; loss_search_next(&search, &goal, &t);) {
     t.packets[BENCH_TX] = t.packets[BENCH_RX] = (uint64_t)(t.per_s * t.trial_s);
-    t.overloaded = t.per_s > model.most_per_s;
+    t.overloaded = t.per_s > model.most_per_s || (t.per_s == disturbed_per_s && t.trial_s < 60);
     t.lost[model.lossy] = (uint64_t)ceil(fmax(0, t.per_s - model.clean_per_s) * t.trial_s);
     t.lost[model.lossy] += t.trial_s == 60 && t.per_s > model.steady_per_s;
     for (uint64_t i = 0; model.noise > 0 && i < t.packets[0]; i++)
@@ -49,11 +50,11 @@ static void expect(struct model m, double final_s, double ndr, double pdr) {
   assert_in_range(1000 * find(0, lowest_per_s), 995 * ndr, 1000 * ndr);
 }
 
-TEST(one_confirmation_serves_both_goals_if_nothing_is_lost) {
+TEST(one_confirmation_of_each_bound_serves_both_goals_if_nothing_is_lost) {
   for (int i = 0; i < 11; i++) {
     const double most = 200 * pow(3, i);
     expect((struct model){ most, 1e9, 1e9, 0, BENCH_TX }, 60, most, most);
-    assert_int_equal(confirmations, 1);
+    assert_int_equal(confirmations, 2);
   }
 }
 
@@ -64,7 +65,13 @@ TEST(each_goal_gets_its_own_rate_in_either_direction) {
 
 TEST(one_packet_lost_in_a_confirmation_lowers_ndr) {
   expect((struct model){ 1e6, 1e9, 7e5, 0, BENCH_RX }, 60, 7e5, 1e6);
-  assert_in_range(confirmations, 2, 14);
+  assert_in_range(confirmations, 2, 15);
+}
+
+TEST(a_pause_in_a_short_trial_does_not_cap_the_result) {
+  disturbed_per_s = 16000;
+  expect((struct model){ 1e6, 1e9, 1e9, 0, BENCH_TX }, 60, 1e6, 1e6);
+  disturbed_per_s = 0;
 }
 
 TEST(a_slow_noisy_link_has_a_pdr_and_no_ndr) {
@@ -128,6 +135,8 @@ TEST(stronger_evidence_of_the_limit_overrides_weaker) {
   assert_string_equal(line_limit_of(&o, &lower, &t).side, "node");
   lower.traffic.way[BENCH_RX].udp_bytes = 120000000;
   assert_string_equal(line_limit_of(&o, &lower, &t).side, "link");
+  lower.traffic.way[BENCH_RX].udp_bytes *= 2; /* the speed is wrong */
+  assert_string_equal(line_limit_of(&o, &lower, &t).side, "node");
 }
 
 TEST(weights_give_each_lcore_the_same_load) {
