@@ -3,10 +3,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/fsuid.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -19,13 +19,12 @@
 #define PACE_NS   (10 * RN_NS_PER_MS)
 #define LINKS_MAX 40u /* as in the kernel */
 
-/* A path is opened name by name, so that nothing can be exchanged between its check and its use. */
+/* A path is opened name by name, so that no name can be exchanged between its check and its use. */
 struct lookup {
   int fd; /* O_PATH, of what has been reached */
   struct stat st;
   char rest[PATH_MAX];
   uint32_t link_count;
-  uid_t link_owners[LINKS_MAX];
 };
 
 /* The functions below return 0 or an errno. */
@@ -37,11 +36,10 @@ static int follow(struct lookup *l, int link_fd) {
   const size_t rest_bytes = strlen(l->rest) + 1;
   if (len < 0)
     return errno;
-  if (l->link_count == LINKS_MAX)
+  if (l->rest[0] == '\0' || l->st.st_uid != 0 || l->link_count++ == LINKS_MAX)
     return ELOOP;
   if ((size_t)len + 1 + rest_bytes > sizeof(l->rest))
     return ENAMETOOLONG;
-  l->link_owners[l->link_count++] = l->st.st_uid;
   memmove(l->rest + len + 1, l->rest, rest_bytes);
   memcpy(l->rest, target, (size_t)len);
   l->rest[len] = '/';
@@ -74,45 +72,60 @@ static int find_socket(struct lookup *l) {
     if (err != 0)
       return err;
   }
-  for (uint32_t i = 0; i < l->link_count; i++) {
-    const uid_t owner = l->link_owners[i];
-    if (owner != 0 && owner != geteuid() && owner != l->st.st_uid)
-      return ELOOP;
-  }
   if (!S_ISSOCK(l->st.st_mode))
     return ENOTSOCK;
   return l->st.st_nlink > 1 ? EMLINK : 0;
 }
 
 static int connect_to(int sock, const char *path) {
-  struct lookup l = { .fd = AT_FDCWD };
   struct sockaddr_un to = { .sun_family = AF_UNIX };
+  snprintf(to.sun_path, sizeof(to.sun_path), "%s", path);
+  return connect(sock, (const struct sockaddr *)&to, sizeof(to)) == 0 ? 0 : errno;
+}
+
+static int connect_as_root(int sock, const char *path) {
+  struct lookup l = { .fd = AT_FDCWD };
+  char found[32];
   snprintf(l.rest, sizeof(l.rest), "%s", path);
   int err = find_socket(&l);
-  snprintf(to.sun_path, sizeof(to.sun_path), "/proc/self/fd/%d", l.fd);
-  if (err == 0 && connect(sock, (const struct sockaddr *)&to, sizeof(to)) != 0)
-    err = errno;
+  snprintf(found, sizeof(found), "/proc/self/fd/%d", l.fd);
+  if (err == 0)
+    err = connect_to(sock, found);
   if (l.fd >= 0)
     close(l.fd);
   return err;
 }
 
-/* Root without CAP_DAC_OVERRIDE, as under systemd, cannot open a socket that is meant for the data
- * plane's user. */
+/* The listener sees this user too (SO_PEERCRED). */
 static int connect_as(struct rn_user user, int sock, const char *path) {
-  const int gid = setfsgid(user.gid), uid = setfsuid(user.uid);
-  const int err = connect_to(sock, path);
-  (void)setfsuid((uid_t)uid);
-  (void)setfsgid((gid_t)gid);
+  static gid_t groups[NGROUPS_MAX];
+  const int group_count = getgroups(NGROUPS_MAX, groups);
+  const gid_t gid = getegid();
+  if (group_count < 0 || setgroups(0, NULL) != 0)
+    return EACCES;
+  const int err =
+      setegid(user.gid) == 0 && seteuid(user.uid) == 0 ? connect_to(sock, path) : EACCES;
+  const bool is_root_again =
+      seteuid(0) == 0 && setegid(gid) == 0 && setgroups((size_t)group_count, groups) == 0;
+  RN_ASSERT(is_root_again);
   return err;
+}
+
+/* Root gets EACCES if it lacks CAP_DAC_OVERRIDE, as under systemd. */
+static int connect_for(struct rn_user dataplane, int sock, const char *path) {
+  if (dataplane.uid == 0) /* it has our own user */
+    return connect_to(sock, path);
+  const int as_root = connect_as_root(sock, path);
+  if (as_root != EACCES && as_root != ELOOP && as_root != EMLINK)
+    return as_root;
+  const int as_user = connect_as(dataplane, sock, path);
+  return as_user == EACCES ? as_root : as_user;
 }
 
 /* RN_OK, or an error of rn_sys_send. */
 static int answer(int channel, const char *path, struct rn_user dataplane) {
   const int sock = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  int result = sock < 0 ? errno : connect_to(sock, path);
-  if (sock >= 0 && result == EACCES && dataplane.uid != 0)
-    result = connect_as(dataplane, sock, path);
+  const int result = sock < 0 ? errno : connect_for(dataplane, sock, path);
   const int err = rn_sys_send(channel, &result, sizeof(result), &sock, result == 0 ? 1 : 0);
   if (sock >= 0)
     rn_sys_close_untrusted(sock); /* the peer may have sent descriptors already */

@@ -5,8 +5,9 @@
  *
  * The data plane is not trusted, so it names no path, and its requests are paced. Nor is the peer,
  * which can write to the socket's directory: a link there must not lead root to another service.
- * So a symbolic link counts only if it belongs to root, to our own user or to the socket's owner
- * (else ELOOP), and the socket must have no second name (else EMLINK). */
+ * So root follows only its own symbolic links, and only to directories (else ELOOP). It refuses a
+ * socket with a second name (EMLINK), which fs.protected_hardlinks prevents more surely. Any other
+ * path is tried with the rights of the data plane's user. */
 #pragma once
 #include <stdint.h>
 

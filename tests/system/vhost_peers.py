@@ -27,11 +27,11 @@ GET_FEATURES = struct.pack("<III", 1, 1, 0)
 FEWER = "uses 1 queue pair(s), but there are 2 lcores"
 
 
-def listen(path, owner=0):
-    """A socket with the mode that QEMU and testpmd give theirs."""
+def listen(path, owner=0, mode=0o755):
+    """By default, the socket has the mode that QEMU and testpmd give theirs."""
     listener = socket.socket(socket.AF_UNIX)
     listener.bind(str(path))
-    os.chmod(path, 0o755)
+    os.chmod(path, mode)
     os.chown(path, owner, owner)
     listener.listen()
     listener.settimeout(PATIENCE_S)
@@ -45,15 +45,16 @@ def speaks(connection):
 
 
 def is_reached(listener):
+    """Returns the user that has connected."""
     with listener, listener.accept()[0] as connection:
         listener.close()
         check(speaks(connection), "the node does not answer on its connection")
+        return struct.unpack("3i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))[1]
 
 
-def link(path, target, owner):
+def link(path, target):
     new = path.with_name("new")
     new.symlink_to(target)
-    os.lchown(new, owner, owner)
     new.rename(path)
 
 
@@ -67,20 +68,23 @@ def root_connects_to_the_peer_and_to_nothing_else(world):
     check(f"MAC {MAC}" in node.ctl("status"), "the status does not show port.mac")
     is_reached(listen(path))
     with listen(work / "other.sock") as other:
-        link(path, "other.sock", PEER_UID)
-        await_log(node, "belongs neither to root nor to the socket's owner")
+        link(path, "other.sock")
+        await_log(node, "does not follow a symbolic link")
         path.unlink()
         path.hardlink_to(work / "other.sock")
         await_log(node, "second hard link")
+        refusals = node.log().count("symbolic link")
+        os.lchown(work / "alias", PEER_UID, PEER_UID)
+        until(lambda: node.log().count("symbolic link") > refusals, PATIENCE_S, "a stranger's link to the directory is refused")
         other.setblocking(False)
         try:
             check(not other.accept(), "the node has connected to another service")
         except BlockingIOError:
             pass
-    link(path, work / "own.sock", PEER_UID)
+    link(path, "open.sock")
     if LONG:  # an upgrade has time limits
         node.ctl("upgrade")
-    is_reached(listen(work / "own.sock", PEER_UID))
+    check(is_reached(listen(work / "open.sock", mode=0o777)) != 0, "the node has followed a link as root")
 
 
 @case

@@ -64,8 +64,7 @@ static const char *cause_of(int result) {
     return "permission denied; let this program's user or group write to the socket, and enter its "
            "directory";
   case ELOOP:
-    return "a symbolic link in the path loops, or belongs neither to root nor to the socket's "
-           "owner";
+    return "root does not follow a symbolic link in this path; set port.socket to the real path";
   case EMLINK:
     return "the socket has a second hard link";
   case ENOTSOCK:

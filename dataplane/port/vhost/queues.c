@@ -24,6 +24,7 @@ static struct lane {
   struct vring ring;      /* frontend: the transmit ring; num 0: not known */
   uint16_t used;          /* its used index at the last check */
   _Atomic uint32_t stood; /* checks in a row in which the peer took none of its frames */
+  bool was_read;          /* by the present peer */
   _Atomic bool unread;
 } lanes[RN_TOPO_LCORES_MAX];
 
@@ -83,14 +84,15 @@ void rn_vhost_queues_arm(struct rn_port *p, uint16_t queue, bool on) {
   rn_ethdev_arm(p, queue, on);
 }
 
-/* A peer that does not read pair 0 either is only slow. */
+/* A peer that has read this ring before, or that does not read pair 0 either, is only slow. */
 static void check_ring(struct lane *l, bool is_up) {
   const uint16_t used = __atomic_load_n(&l->ring.used->idx, __ATOMIC_RELAXED);
   const bool stands =
       used == l->used && used != __atomic_load_n(&l->ring.avail->idx, __ATOMIC_RELAXED);
+  l->was_read = is_up && (l->was_read || used != l->used);
   l->used = used;
   l->stood = stands && is_up ? l->stood + 1 : 0;
-  l->unread = stands && (l->unread || (l->stood >= SETTLED && lanes[0].stood == 0));
+  l->unread = stands && (l->unread || (l->stood >= SETTLED && !l->was_read && lanes[0].stood == 0));
 }
 
 static void say_lack(const struct rn_port *p, bool is_up) {
