@@ -357,6 +357,7 @@ static const struct row {
   { "throughput", SLOW, "95 %*only 5 %*UDP ports", FULL, "" },
   { "throughput", SLOW, "95 %*tx-steering=hash", FULL VHOST("frontend"), "" },
   { "throughput", NOTE, "1 has 64 of*tx-steering", VHOST("frontend") CONNS(1, 64), "" },
+  { "throughput", NOTE, "64 of", VHOST("frontend") CONNS(64, 0) "|?" LCORE("0/connections=0"), "" },
   { "throughput", NOTE, "2 queues*mq=on", VHOST("backend") CONNS(64, 0), "" },
   { "throughput", FINE, "", VHOST("frontend") CONNS(44, 20), "" },
   { "throughput", FINE, "", VHOST("frontend") CONNS(4, 0), "" },

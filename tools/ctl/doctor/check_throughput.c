@@ -6,7 +6,7 @@
 
 #define ENOUGH_PER_S 100000
 #define HAS_TIME     0.5 /* busy share */
-#define MANY_CLIENTS 16  /* a hash practically never gives nine in ten of so many to one lcore */
+#define MANY_CLIENTS 16  /* from here on, a hash rarely gives 90 % of them to one lcore */
 
 static double least_busy(const struct rn_span *s) {
   double least = 1;
@@ -42,22 +42,41 @@ static void advise_spread(const struct rn_span *s, struct rn_finding *f, uint32_
   rn_command(f, "rpcnetctl connections --lcore %u", lcore_idx);
 }
 
-/* A switch that uses one queue does no harm yet at a low rate, but the other lcores cannot help. */
-static bool explain_one_queue(const struct rn_span *s, struct rn_finding *f) {
-  double all = 0, most = 0;
-  uint32_t fullest = 0;
-  for (uint32_t i = 0; i < rn_span_lcore_count(s); i++) {
-    const double count =
-        rn_json_number(yyjson_arr_get(rn_span_status(s, "/dataplane/lcores"), i), "connections");
-    all += count;
-    fullest = count > most ? i : fullest;
-    most = count > most ? count : most;
+struct spread {
+  double all, most; /* connections of all lcores, and of the fullest */
+  uint32_t fullest;
+};
+
+static struct spread spread_at(const struct rn_doctor_sample *sample) {
+  yyjson_val *lcores =
+      yyjson_ptr_get(rn_doctor_result(sample, RN_DOCTOR_STATUS), "/dataplane/lcores");
+  struct spread at = { 0 };
+  for (uint32_t i = 0; i < yyjson_arr_size(lcores); i++) {
+    const double count = rn_json_number(yyjson_arr_get(lcores, i), "connections");
+    at.all += count;
+    if (count > at.most) {
+      at.most = count;
+      at.fullest = i;
+    }
   }
-  if (!is_vhost(s) || rn_span_lcore_count(s) < 2 || most < MANY_CLIENTS || most < 0.9 * all)
+  return at;
+}
+
+/* A switch that uses one queue does no harm yet at a low rate, but the other lcores cannot help.
+ * Clients come and go, so this judges the sample that has most of them. */
+static bool explain_one_queue(const struct rn_span *s, struct rn_finding *f) {
+  struct spread peak = { 0 };
+  for (const struct rn_doctor_sample *sample = s->first; sample <= s->last; sample++) {
+    const struct spread at = spread_at(sample);
+    peak = at.all > peak.all ? at : peak;
+  }
+  if (!is_vhost(s) || rn_span_lcore_count(s) < 2 || peak.most < MANY_CLIENTS ||
+      peak.most < 0.9 * peak.all)
     return false;
   f->verdict = RN_CHECK_NOTE;
-  rn_found_more(f, ", but lcore %u has %.0f of the %.0f connections", fullest, most, all);
-  advise_spread(s, f, fullest);
+  rn_found_more(f, ", but lcore %u has %.0f of the %.0f connections", peak.fullest, peak.most,
+                peak.all);
+  advise_spread(s, f, peak.fullest);
   return true;
 }
 
