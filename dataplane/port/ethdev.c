@@ -142,8 +142,7 @@ static int descriptors(struct rn_port *p, const struct rn_port_config *cfg) {
   return err;
 }
 
-static void stop_queues(struct rn_port *p) {
-  (void)rte_eth_dev_stop(p->ethdev);
+static void close_descriptors(struct rn_port *p) {
   for (uint16_t i = 0; i < p->queues; i++) {
     if (p->fds[i] >= 0)
       close(p->fds[i]);
@@ -195,7 +194,8 @@ int rn_ethdev_start(struct rn_port *p, const struct rn_port_config *cfg, char *w
   const bool interrupts = p->driver->arm != NULL && (!may_poll || (!cfg->spins && wakes));
   int err = start_queues(p, cfg, interrupts, &what);
   if (err != 0 && interrupts && may_poll) {
-    stop_queues(p);
+    (void)rte_eth_dev_stop(p->ethdev);
+    close_descriptors(p);
     err = start_queues(p, cfg, false, &what);
   }
   if (err != 0) {
@@ -261,6 +261,7 @@ void rn_ethdev_remove(uint16_t ethdev) {
 }
 
 void rn_ethdev_close(struct rn_port *p) {
-  stop_queues(p);
-  rn_ethdev_remove(p->ethdev);
+  (void)rte_eth_dev_stop(p->ethdev);
+  rn_ethdev_remove(p->ethdev); /* some drivers use the descriptors until here */
+  close_descriptors(p);
 }
