@@ -1,6 +1,7 @@
 /* control/host/check_device.c: the card or interface exists, and the data plane can drive it. */
 #include "control/host/check.h"
 
+#include <libgen.h>
 #include <net/if_arp.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -25,7 +26,27 @@ static const char *maker_of(int64_t vendor) {
   return NULL;
 }
 
-static bool applies(const struct rn_host *h) { return h->card.kind != RN_CARD_NONE; }
+/* A node leaves this to its data plane, so that systemd retries: the directory may come late. */
+static bool makes_socket(const struct rn_host *h) {
+  return !h->is_node && h->cfg->port.driver == RN_CONFIG_DRIVER_vhost_user &&
+         rn_config_role_listens(h->cfg->port.role);
+}
+
+static bool applies(const struct rn_host *h) {
+  return h->card.kind != RN_CARD_NONE || makes_socket(h);
+}
+
+static void check_socket_directory(const struct rn_host *h, struct rn_finding *f) {
+  char path[sizeof(h->cfg->port.socket)];
+  const char *directory = dirname(memcpy(path, h->cfg->port.socket, sizeof(path)));
+  if (rn_host_has(h, "%s/.", directory)) {
+    rn_found(f, RN_CHECK_FINE, "a socket in %s", directory);
+    return;
+  }
+  rn_found(f, RN_CHECK_BROKEN,
+           "%s, the directory of port.socket, is missing or closed to this user", directory);
+  rn_command(f, "mkdir -p %s", directory);
+}
 
 /* Azure sends some frames past the virtual function, and takes it away for maintenance. */
 static bool is_below_netvsc(const struct rn_host *h) {
@@ -111,7 +132,9 @@ static void check_interface(const struct rn_host *h, struct rn_finding *f) {
 
 static void check(const struct rn_host *h, struct rn_finding *f) {
   const struct rn_card *c = &h->card;
-  if (c->kind == RN_CARD_MISSING) {
+  if (makes_socket(h)) {
+    check_socket_directory(h, f);
+  } else if (c->kind == RN_CARD_MISSING) {
     rn_found(f, RN_CHECK_BROKEN, "%s", c->missing);
     rn_command(f, h->cfg->port.driver == RN_CONFIG_DRIVER_nic ? "ip link; lspci -D -d ::0200"
                                                               : "ip link");

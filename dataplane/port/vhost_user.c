@@ -58,8 +58,9 @@ static void pause_ns(long ns) {
 /* ---- the socket ---- */
 
 static int cannot_listen(const char *path, char *why, size_t why_bytes) {
-  snprintf(why, why_bytes, "port.socket: %s cannot be made: is its directory there, and writable?",
-           path);
+  snprintf(why, why_bytes,
+           "port.socket: %s cannot be made (%s): is its directory there, and writable?", path,
+           strerror(errno));
   return RN_ERR_SYS;
 }
 

@@ -121,6 +121,8 @@ static const struct row {
   { "device", "nic:net_tap0", "", shared, BROKEN, "remote=" },
   { "device", "af_packet:eth9", "", NULL, BROKEN, "no network interface eth9" },
   { "device", "vhost_user:/a.sock", "", NULL, NONE, "" },
+  { "device", "vhost_user:frontend:/a.sock", "", operator_asks, FINE, "a socket in /" },
+  { "device", "vhost_user:frontend:/no/a.sock", "", operator_asks, BROKEN, "/no, the directory" },
 
   { "cores", NIC, CORES, core_8, FINE, "" },
   { "cores", NIC, CORES, cores_8_and_2, BROKEN, "no core 2 | lcores.cores from 8" },
