@@ -112,6 +112,28 @@ int64_t rn_cgroup_memory_mb(const struct rn_host *h) {
   return least < NO_LIMIT ? least >> 20 : -1;
 }
 
+static int64_t lower_quota(int64_t least, int64_t quota_us, int64_t period_us) {
+  const int64_t milli = quota_us > 0 && period_us > 0 ? quota_us * 1000 / period_us : least;
+  return milli < least ? milli : least;
+}
+
+int64_t rn_cgroup_millicores(const struct rn_host *h) {
+  static const char *const controllers[] = { "cpu,cpuacct", "cpu" };
+  int64_t least = INT64_MAX;
+  for (size_t i = 0; i < sizeof(controllers) / sizeof(controllers[0]); i++) {
+    for (struct walk w = begin(h, controllers[i]); !w.ended; go_up(&w))
+      least = lower_quota(least, rn_host_number(h, GROUP "cpu.cfs_quota_us", w.controller, w.group),
+                          rn_host_number(h, GROUP "cpu.cfs_period_us", w.controller, w.group));
+  }
+  for (struct walk w = begin(h, ""); !w.ended; go_up(&w)) {
+    const struct rn_word both = rn_host_read(h, GROUP "cpu.max", "", w.group); /* "max 100000" */
+    char *period;
+    const int64_t quota_us = strtoll(both.text, &period, 10);
+    least = lower_quota(least, quota_us, strtoll(period, NULL, 10));
+  }
+  return least;
+}
+
 bool rn_host_list_has(const char *list, uint32_t core) {
   for (char *end; isdigit((unsigned char)*list); list = end + (*end == ',')) {
     const unsigned long from = strtoul(list, &end, 10);

@@ -14,6 +14,9 @@ cpu_set_t rn_cgroup_allowed(const struct rn_host *h, const char *key);
 /* The lowest limit of memory, in MiB. -1: there is none. */
 int64_t rn_cgroup_memory_mb(const struct rn_host *h);
 
+/* The lowest quota of processor time, in thousandths of a core. INT64_MAX: there is none. */
+int64_t rn_cgroup_millicores(const struct rn_host *h);
+
 struct rn_cgroup_room {
   int64_t left_mb; /* more than any machine has, if there is no limit */
   int64_t used_mb; /* of the limit that leaves least */

@@ -8,9 +8,16 @@
 
 #define CORES RN_HOST_CPUS
 
+static bool spins_beyond_quota(const struct rn_host *h) {
+  const struct rn_config_lcores *l = &h->cfg->lcores;
+  return l->idle == RN_CONFIG_IDLE_SPIN && rn_cgroup_millicores(h) < INT64_C(1000) * l->count;
+}
+
+static const char *noun(int count) { return count == 1 ? "core" : "cores"; }
+
 static bool applies(const struct rn_host *h) {
   if (h->cfg->lcores.cores_count == 0)
-    return rn_host_read(h, CORES "isolated").text[0] != '\0';
+    return rn_host_read(h, CORES "isolated").text[0] != '\0' || spins_beyond_quota(h);
   return h->is_node || rn_host_has(h, CORES "online");
 }
 
@@ -44,12 +51,14 @@ static void check_auto(const struct rn_host *h, struct rn_finding *f) {
   rn_sys_cpuset_text(&c.usable, list, sizeof(list));
   if (!rn_cores_choose(h, cores))
     rn_found(f, RN_CHECK_BROKEN,
-             "%u lcores need a core each, but cpuset and affinity have only %d: %s", count,
-             CPU_COUNT(&c.usable), list);
+             "%u lcores need a core each, but cpuset and affinity have only %s %s", count,
+             noun(CPU_COUNT(&c.usable)), list);
   else if (CPU_COUNT(&c.usable) == (int)count)
-    rn_found(f, RN_CHECK_SLOW, "auto takes %s, which leaves no core for other processes", list);
+    rn_found(f, RN_CHECK_SLOW, "auto takes %s %s, which leaves no core for other processes",
+             noun((int)count), list);
   else
-    rn_found(f, RN_CHECK_FINE, "auto takes %s of the cores %s", rn_cores_text(cores).text, list);
+    rn_found(f, RN_CHECK_FINE, "auto takes %s %s of the cores %s", noun((int)count),
+             rn_cores_text(cores).text, list);
   if (f->verdict != RN_CHECK_FINE)
     rn_wanted(f, "%u cores (docker run --cpuset-cpus, resources.limits.cpu, AllowedCPUs)%s",
               count + 1, count > 1 ? ", or a lower lcores.count" : "");
@@ -85,7 +94,7 @@ static void check_listed(const struct rn_host *h, struct rn_finding *f) {
              verdict == RN_CHECK_BROKEN ? "container or unit" : "shell",
              rn_sys_cpuset_text(&cpuset, list, sizeof(list)));
     rn_wanted(f,
-              "lcores.cores from %s, auto, or none; or a cpuset with core %u (docker run "
+              "lcores.cores from %s, or the word auto; or a cpuset with core %u (docker run "
               "--cpuset-cpus, AllowedCPUs)",
               list, l->cores[i]);
     return;
@@ -99,6 +108,14 @@ static void check(const struct rn_host *h, struct rn_finding *f) {
     check_listed(h, f);
   else
     check_unpinned(h, f);
+  if (f->verdict == RN_CHECK_BROKEN || !spins_beyond_quota(h))
+    return;
+  f->verdict = RN_CHECK_SLOW;
+  rn_found_more(f, "; the lcores spin, and the kernel throttles them at a CPU limit of %g",
+                (double)rn_cgroup_millicores(h) / 1000);
+  rn_wanted(
+      f, "%u cores (docker run --cpus, resources.limits.cpu, CPUQuota), or lcores.idle: adaptive",
+      h->cfg->lcores.count + 1);
 }
 
 const struct rn_check rn_check_cores = {

@@ -15,7 +15,7 @@ void rn_parent_leave_cores(const struct rn_parent *p) {
   if (cores[0] < 0 || sched_getaffinity(0, sizeof(others), &others) != 0)
     return;
   if (rn_config_cores_are_auto(&p->cfg.lcores))
-    rn_info("lcores.cores: auto takes %s", rn_cores_text(cores).text);
+    rn_info("lcores.cores: auto takes core(s) %s", rn_cores_text(cores).text);
   for (uint32_t i = 0; i < p->cfg.lcores.count; i++)
     CPU_CLR((size_t)cores[i], &others);
   if (CPU_COUNT(&others) == 0)

@@ -146,7 +146,7 @@ refusals() {
   refuses 'a page that cannot be locked' 'RLIMIT_MEMLOCK is 128 MiB' '1024 MiB; in a unit'
   pod 0-1 0 128M 0
   use 'cores: auto, count: 3'
-  refuses 'too few cores' '3 lcores need a core each' 'only 2: 0-1'
+  refuses 'too few cores' '3 lcores need a core each' 'only cores 0-1'
   use 'cores: [2]'
   refuses 'a core of another pod' 'core 2 is outside the cpuset'
 }

@@ -76,23 +76,23 @@ TEST(auto_takes_the_best_cores) {
     uint32_t lcores;
     const char *machine, *verdict, *text;
   } rows[] = {
-    { 4, "", "fine", "takes 4-7 of" },
-    { 5, "", "fine", "takes 4-7,12 of" },
-    { 9, "", "fine", "takes 1,4-7,12-15 of" },
-    { 3, NO_CARD, "fine", "takes 1-3 of" },
-    { 4, NO_CARD, "fine", "takes 1-3,8 of" },
-    { 2, NO_CARD CPUSET("3-6"), "fine", "takes 4-5 of" },
-    { 2, CPUSET("2-3,10-11"), "fine", "takes 3,10 of" },
-    { 1, AFFINITY("2-3"), "fine", "takes 3 of the cores 2-3" },
-    { 2, ISOLATED("2-3,6-7") AFFINITY("0-1,4-5"), "fine", "takes 6-7 of" },
-    { 2, NO_CARD ISOLATED("6-7") AFFINITY("0-5"), "fine", "takes 6-7 of" },
-    { 2, RN_HOST_CPUS "nohz_full=6-7|" AFFINITY("0"), "fine", "takes 6-7 of" },
-    { 1, ISOLATED("4-7") AFFINITY("0,6"), "fine", "takes 6 of the cores 0,6" },
-    { 1, ISOLATED("6-7") CPUSET("0-1"), "fine", "takes 1 of the cores 0-1" },
-    { 1, ISOLATED("1") AFFINITY("4"), "fine", "takes 1 of" },
-    { 1, NODE "1/cpulist=512-1023|" CPUSET("0-1,1023"), "fine", "takes 1023 of" },
+    { 4, "", "fine", "takes cores 4-7 of" },
+    { 5, "", "fine", "takes cores 4-7,12 of" },
+    { 9, "", "fine", "takes cores 1,4-7,12-15 of" },
+    { 3, NO_CARD, "fine", "takes cores 1-3 of" },
+    { 4, NO_CARD, "fine", "takes cores 1-3,8 of" },
+    { 2, NO_CARD CPUSET("3-6"), "fine", "takes cores 4-5 of" },
+    { 2, CPUSET("2-3,10-11"), "fine", "takes cores 3,10 of" },
+    { 1, AFFINITY("2-3"), "fine", "takes core 3 of the cores 2-3" },
+    { 2, ISOLATED("2-3,6-7") AFFINITY("0-1,4-5"), "fine", "takes cores 6-7 of" },
+    { 2, NO_CARD ISOLATED("6-7") AFFINITY("0-5"), "fine", "takes cores 6-7 of" },
+    { 2, RN_HOST_CPUS "nohz_full=6-7|" AFFINITY("0"), "fine", "takes cores 6-7 of" },
+    { 1, ISOLATED("4-7") AFFINITY("0,6"), "fine", "takes core 6 of the cores 0,6" },
+    { 1, ISOLATED("6-7") CPUSET("0-1"), "fine", "takes core 1 of the cores 0-1" },
+    { 1, ISOLATED("1") AFFINITY("4"), "fine", "takes core 1 of" },
+    { 1, NODE "1/cpulist=512-1023|" CPUSET("0-1,1023"), "fine", "takes core 1023 of" },
     { 2, CPUSET("4-5"), "slow", "leaves no core for other processes | 3 cores" },
-    { 3, CPUSET("4-5"), "broken", "have only 2: 4-5 | 4 cores" },
+    { 3, CPUSET("4-5"), "broken", "have only cores 4-5 | 4 cores" },
   };
   for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
     begin(rows[i].lcores, rows[i].machine);
@@ -107,7 +107,7 @@ TEST(a_long_list_of_alternating_cores_is_read_to_its_end) {
   for (int core = 3; core < 256; core += 2)
     (void)snprintf(odd + strlen(odd), sizeof(odd) - strlen(odd), ",%d", core);
   SET(NODE "1/cpulist=%s", odd);
-  both_find("cores", "fine", "takes 255 of");
+  both_find("cores", "fine", "takes core 255 of");
   machine_end();
 }
 
@@ -119,6 +119,21 @@ TEST(lcores_that_are_not_pinned_are_told_of_isolated_cores) {
   both_find("cores", "note", "do not get the isolated cores 4-7 | lcores.cores: auto");
   machine_set(CPUSET("4-6"));
   both_find("cores", "slow", "stay on one of the isolated cores 4-6");
+  machine_end();
+}
+
+TEST(only_lcores_that_spin_need_a_whole_core_of_the_quota) {
+#define CFS "/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_"
+  begin(2, POD "cpu.max=150000 100000");
+  both_find("cores", "fine", "");
+  m.cfg.lcores.idle = RN_CONFIG_IDLE_SPIN;
+  both_find("cores", "slow", "CPU limit of 1.5 | 3 cores");
+  machine_set(POD "cpu.max=300000 100000|/sys/fs/cgroup/cpu.max=max 100000");
+  machine_set(CFS "quota_us=-1|" CFS "period_us=100000");
+  both_find("cores", "fine", "");
+  machine_set(CFS "quota_us=20000");
+  m.cfg.lcores.cores_count = 0;
+  both_find("cores", "slow", "CPU limit of 0.2 |");
   machine_end();
 }
 
@@ -137,7 +152,7 @@ TEST(the_limits_of_a_login_session_are_not_those_of_the_node) {
   finds("cores", "broken", "");
   finds("hugepages", "broken", "");
   m.host.is_node = false;
-  finds("cores", "fine", "takes 4-5 of");
+  finds("cores", "fine", "takes cores 4-5 of");
   finds("hugepages", "fine", "");
   machine_end();
 }
