@@ -176,7 +176,7 @@ subdir('tests')
 subdir('bench')
 
 # What bench/run measures.
-alias_target('benches', programs, quic_limit, forward_limit, app_limit, path_limit, pick_limit, aead_limit, echo_app, link_emulator)
+alias_target('benches', programs, quic_limit, forward_limit, app_limit, path_limit, pick_limit, aead_limit, echo_app, link_emulator, virtio_switch)
 # What bench/guard/run counts.
 guarded = [guard_script, forward_limit, app_limit, path_limit]
 alias_target('guarded', guarded)

@@ -23,17 +23,14 @@ class OwnPart:
     ours: dict[str, str]
     peers: dict[str, str]
     quantities: tuple[Quantity, ...]
-    options: str = ""
 
     @property
     def command(self) -> str:
-        return f"bench/run --only {self.name} {self.options}".rstrip()
+        return f"bench/run --only {self.name}"
 
     def rounds(self) -> dict[str, dict[str, list[dict[str, float]]]]:
         """By case, and by who was measured. Older files have no level for the part, and lack the guide's figures."""
         found = read(self.file)["rounds_of"]
-        if "route" in found:
-            return {f"{times}x": {"route": rounds} for times, rounds in found["route"].items()}
         cases = found.get(self.name, found)
         if self.name == "serialization":
             return {codec: {"guide": [GUIDE_CODECS[codec]] * len(ways["ours"]), **ways} for codec, ways in cases.items()}
@@ -72,19 +69,16 @@ OWN_PARTS = (
             "QUIC and RPC, and the distance between the drivers is what bypassing the kernel's UDP stack buys on a veth pair.", "connections x in flight",
             {"udp": "rpcnet, udp", "node": "rpcnet, af_packet"}, {**CRATE, "s2n-quic": "s2n-quic"}, (PER_CPU, PER_BUSY, WALL_RATE, P50, P99)),
     OwnPart("gateway", "gateway.json", "Gateway",
-            "One connection calls an echo of protobuf messages, with TLS. In the first row the client is h2load, which keeps its calls at the server. "
-            "In the others it is the client of gRPC C++. That one is itself the limit for small calls, so they reach the server a few at a time. CPU time is that of all server processes, which share one core: "
+            "A client calls an echo of protobuf messages with TLS, on one connection unless the row says otherwise. "
+            "h2load keeps its calls at the server, and on one connection that is the gateway's best case: "
+            "its lead is much smaller when the calls come from many connections, so do not apply that row to them. "
+            "Rows that do not name h2load have the client of gRPC C++. That one is itself the limit for small calls, so they reach the server a few at a time. CPU time is that of all server processes, which share one core: "
             "for rpcnet those of the gateway, a node with the driver `udp`, and a service in C.", "in flight, size",
             {"gateway, C": "gateway, node and service", "gateway, C, tick": "the same, --tick 1ms"}, {"grpc": "gRPC C++"}, (PER_CPU, WALL_RATE, P50, P99)),
     OwnPart("gateway", "gateway.json", "Gateway with Python servicers",
             "The same run with the same two servicers behind a node, and in grpcio's own servers.", "in flight, size",
             {"gateway, threads": "rpcnet, threads", "gateway, asyncio": "rpcnet, asyncio"}, {"grpcio, threads": "grpcio, threads", "grpcio, asyncio": "grpcio, asyncio"},
             (PER_CPU, WALL_RATE, P50, P99)),
-    OwnPart("director_overload", "overload.json", "Overload",
-            "A route has `max_in_flight: 200`, and each call takes 10 ms, so its capacity is 20,000 calls a second. "
-            "An open load offers a multiple of that, over `af_packet`.", "load", {"route": "rpcnet"}, {},
-            (Quantity("goodput", "goodput per second", count), Quantity("refused", "refused per second", count),
-             Quantity("refused_p50_us", "p50 of a refusal", time_of)), "--case route"),
 )
 
 
@@ -100,15 +94,10 @@ def exact(**values: float) -> dict[str, Any]:
 
 def port_tables() -> list[Table]:
     drivers = read("ports.json")["medians"]
-    echoes = {f"{driver}, {size}": {who: loads[f"{who}, {size}"] for who in ("ours", "testpmd")}
-              for driver, loads in drivers.items() for size in ("64 B", "1,200 B") if f"ours, {size}" in loads}
     calls = {load: {driver: loads[load] for driver, loads in drivers.items()} for load in ("calls, 1 at a time", "calls, 64 at a time", "idle")}
     rate = Quantity("per_s", "per second", count, True)
     return [
-        Table("Port drivers: UDP echo", "bench/ports", "Our port layer returns each datagram without QUIC, and DPDK's testpmd does the same on the same "
-              "device. 64 B is the size of the frame, and 1,200 B that of the UDP payload.", "driver, size", echoes,
-              {"ours": "rpcnet"}, {"testpmd": "testpmd"}, (rate, BUSY_NS)),
-        Table("Port drivers: calls", "bench/ports", "A node answers calls on one connection. The idle node gets one call a second.", "load", calls,
+        Table("Port drivers", "bench/ports", "A node answers calls on one connection. The idle node gets one call a second.", "load", calls,
               {driver: driver for driver in drivers}, {}, (rate, BUSY_NS, P50, P99, Quantity("cpu_pct", "use of a core", "{:.1f} %".format))),
     ]
 
@@ -196,6 +185,17 @@ def attach_table() -> Table:
                  {who: name for who, name in JOB_PEERS.items() if who != "grpcio"}, quantities)
 
 
+def embeddings_table() -> Table:
+    method = ("Both servers run the function of [embed.py](../examples/embeddings/embed.py), which is Xenova/all-MiniLM-L6-v2 on one thread, with batches of "
+              "up to 32 calls, a wait of 5 ms, and orjson. Clients send sentences of 6 to 14 words over HTTP/1.1, in a closed loop, and the servers take turns. "
+              "rpcnet is `rpcnetd --dev` with its gateway. mosec 0.9.8 has one thread for HTTP, and no log. The case no-model has 64 clients and a constant result.\n\n"
+              "CPU time is that of all of a server's processes. The model's own time varies between rounds, so the time outside it shows the difference best.")
+    quantities = (Quantity("cpu_us", "CPU time for a call", lambda us: f"{us / 1000:.2f} ms"),
+                  Quantity("outside_us", "of that, outside the model", time_of, compared=False), WALL_RATE, P50)
+    cases = read("embeddings.json")["medians"] if (HERE / "embeddings.json").exists() else {}
+    return Table("Embeddings in batches", "bench/embeddings", method, "load", cases, {"rpcnet": "rpcnet"}, {"mosec": "mosec"}, quantities)
+
+
 def job_tables() -> list[Table]:
     method = ("![Calls answered in time by offered load, for rpcnet, grpcio and HAProxy](overload.svg)\n\n"
               "Four Python threads sleep for 50 ms in each call, so the capacity is 80 calls a second. Calls come at random times from 16 connections, "
@@ -215,4 +215,4 @@ def job_tables() -> list[Table]:
 
 
 def tables() -> list[Table]:
-    return [*(part.table() for part in OWN_PARTS), *job_tables(), *port_tables(), *simulated_tables()]
+    return [*(part.table() for part in OWN_PARTS), *job_tables(), embeddings_table(), *port_tables(), *simulated_tables()]

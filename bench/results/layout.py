@@ -46,7 +46,7 @@ def quantities_across(table: Table) -> Iterator[str]:
 def section(table: Table) -> str:
     """A table without results keeps its heading, because other pages link to it."""
     text = f"{table.method} Command: `{table.command}`.".lstrip()
-    body = "\n\n".join((quantities_across if table.across else servers_across)(table)) or "The run has no result for this table."
+    body = "\n\n".join((quantities_across if table.across else servers_across)(table)) or "Not measured: the stored results have no figure for this table."
     return f"### {table.title}\n\n{text}\n\n{body}\n"
 
 

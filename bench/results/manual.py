@@ -6,7 +6,7 @@ import further_tables
 import run_tables
 from figures import count, markdown, spread
 from layout import MADE_BY, link, listed, loss_table, section
-from stored import EARLIER, Run, Table, read
+from stored import EARLIER, HERE, Run, Table, read
 from summary import GUIDE, first_screen
 from targets import WAYS, claims
 
@@ -32,7 +32,7 @@ def gaps(run: Run) -> Iterator[str]:
 
 def where_grpc_ran(tables: Sequence[Table]) -> str:
     """Without this, a table that has no row among the losses could be taken for a win against gRPC."""
-    measured = [link(table.title) for table in tables if any("grpc" in ways for ways in table.cases.values())]
+    measured = [link(table.title) for table in tables if any("grpc" in who and who in table.peers for ways in table.cases.values() for who in ways)]
     return f"gRPC was measured only in {listed(measured)}." if measured else "gRPC was not measured."
 
 
@@ -69,7 +69,7 @@ def page(run: Run) -> str:
 
 ## {GUIDE}
 
-The guide of the crate `rpcnet` gives the figures in the second column. The other columns are from [Clusters](#clusters) and [One slow worker](#one-slow-worker), where all nodes and clients share {run['cores']} cores. The crate's director only names workers, so the guide's calls are direct ones. Where the guide gives a range, its worse end counts, but the first row has to reach 172,000. Where a cluster answers fewer calls than the 172,000 offered, its CPU use is that of the lower rate.
+The guide of the crate `rpcnet` gives the figures in the second column. The other columns are from [Clusters](#clusters) and [One slow worker](#one-slow-worker), where all nodes and clients share {run['cores']} cores. Our workers answer with the built-in echo, and the crate's with a handler. The crate's director only names workers, so the guide's calls are direct ones. Where the guide gives a range, its worse end counts, but the first row has to reach 172,000. Where a cluster answers fewer calls than the 172,000 offered, its CPU use is that of the lower rate.
 
 {guide_table(run)}
 
@@ -89,11 +89,12 @@ The guide's figures for codecs are beside ours in [Serialization](benchmarks-fur
 |---|---|
 | rpcnet | Nodes with one lcore and the default configuration. {build} |
 | HAProxy, nginx | Debian's packages, as proxies of HTTP/2 with TLS |
+| NATS | Debian's `nats-server` and libnats, with TLS |
 | Rust crate | The server of the crate `rpcnet` 0.1.0 |
 | s2n-quic | A plain echo on s2n-quic, the QUIC library of that crate, without an RPC layer |
 | gRPC | An echo on gRPC C++ with TLS |
 
-Unless a section says otherwise, the method is `echo`, the payload is 32 bytes, and the driver is `af_packet` on a veth pair with an MTU of 1500. The server has one core and the client has another. The load is a closed loop: each response starts the next call. The client is `rpcnet-bench`. gRPC and the proxies have their own clients, so their figures compare whole stacks.
+Unless a section says otherwise, the method is the node's built-in `echo`, the payload is 32 bytes, and the driver is `af_packet` on a veth pair with an MTU of 1500. The server has one core and the client has another. The load is a closed loop: each response starts the next call. The client is `rpcnet-bench`. gRPC and the proxies have their own clients, so their figures compare whole stacks.
 
 Each connection has a port of its own, and all servers are sampled alike. The client connects and warms up first. The server's CPU time is read just before and just after the measured time, and the benchmark sleeps in between.
 
@@ -124,10 +125,13 @@ SIMULATIONS = (("farm.json", "bench/micro/balance_farm"), ("directors.json", "be
 
 
 def further_runs() -> Iterator[list[str]]:
-    for name, command in (*((part.file, part.command) for part in further_tables.OWN_PARTS), ("jobs.json", "bench/overload"),
-                          ("long-jobs.json", further_tables.LONG_JOBS), ("attach.json", "bench/attach"), ("ports.json", "bench/ports")):
-        run = read(name)
-        yield [f"`{command}`", run["commit"], run["date"], machine(run), f"{run['rounds']} of {run['seconds']:g} s", f"{run['load_average_before']:.1f}"]
+    files = {**{part.file: part.command for part in further_tables.OWN_PARTS}, "jobs.json": "bench/overload", "long-jobs.json": further_tables.LONG_JOBS,
+             "attach.json": "bench/attach", "embeddings.json": "bench/embeddings", "ports.json": "bench/ports"}
+    for name, command in files.items():
+        if (HERE / name).exists():
+            run = read(name)
+            rounds = f"{run['rounds']} of {run['seconds']:g} s" if "seconds" in run else str(run["rounds"])
+            yield [f"`{command}`", run["commit"], run["date"], machine(run), rounds, f"{run['load_average_before']:.1f}"]
     for name, command in SIMULATIONS:
         yield [f"`{command}`", further_tables.stored_by(name), "", "simulated: the same on every machine", "1", ""]
 
@@ -142,7 +146,7 @@ def further_page() -> str:
 
 {MADE_BY}
 
-This page has the measurements that are not part of [the main run](benchmarks.md): libraries, overload, port drivers and simulations. Each comes from a run of its own, with the commit and machine that [Runs](#runs) names, and includes no later change. So compare figures only within one table. The terms are those of [the main run's method](benchmarks.md#method).
+This page has the measurements that are not part of [the main run](benchmarks.md): libraries, overload, port drivers and simulations. Each comes from a run of its own, with the commit and machine that [Runs](#runs) names, and includes no later change. That table also shows which ran beside other work. So compare figures only within one table. The terms are those of [the main run's method](benchmarks.md#method).
 
 ## What falls short
 

@@ -5,11 +5,11 @@ from pathlib import Path
 import gossip
 from charts import lines, short, short_time
 from figures import Figure, count, spread, time_of
-from targets import PROXIES, WAYS, claims, octets, of_run, percent
+from targets import PATH_PEERS, PROXIES, WAYS, claims, octets, of_run, percent, times
 
 NAMES = {"node": "this node", "published": "Rust crate", "s2n-quic": "s2n-quic alone", "grpc": "gRPC C++, TLS", "forwarded": "through our director", "quic": "QUIC and TLS",
          "calls": "with RPC", "straight": "worker alone", "beside": "worker beside its client", "jumbo": "this node, MTU 9000", "earlier": "earlier build",
-         "udp": "this node, driver udp", "aead": "AES-GCM alone", "guide": "guide of the Rust crate", **PROXIES,
+         "udp": "this node, driver udp", "aead": "AES-GCM alone", "guide": "guide of the Rust crate", **PROXIES, **PATH_PEERS,
          "tick": "this node, lcores.tick", "bbr": "this node, BBR", "grpc, bbr": "gRPC C++, BBR"}
 BUSY = "this node, busy time"
 DASHED = ("forwarded", "jumbo")  # in the colour of the node
@@ -73,7 +73,7 @@ def bar_chart(title, found):
 def bars(medians):
     for title, part, case in BARS:
         ways = medians.get(part, {}).get(case, {})
-        if found := [(who, name, name == BUSY, Figure(**ways[who][figure])) for who, figure, name in PER_CORE if figure in ways.get(who, {})]:
+        if found := [(who.partition(",")[0], name, name == BUSY, Figure(**ways[who][figure])) for who, figure, name in PER_CORE if figure in ways.get(who, {})]:
             yield bar_chart(title, found)
 
 
@@ -98,6 +98,8 @@ COLUMNS = {
     "rps_per_cpu": ("per CPU second", count), "client_us": ("client's CPU", time_of), "service_us": ("service's CPU", time_of), "node_us": ("node's CPU", time_of),
     "director_us": ("director's CPU", time_of), "director_user_us": ("in user space", time_of), "worker_us": ("worker's CPU", time_of), "application_us": ("application's CPU", time_of),
     "servers_us": ("all servers' CPU", time_of), "capacity": ("capacity", count), "busiest_pct": ("busiest lcore", percent), "heap_bytes_each": ("heap", octets),
+    "backend_us": ("worker and application", time_of), "director_busy_us": ("director busy", time_of), "director_frames": ("frames that it sends", count),
+    "best_second_us": ("best second", time_of), "worst_second_us": ("worst second", time_of), "swing": ("worst against best", times),
     "mbit_per_s": ("Mbit/s", count), "link_pct": ("of the link", percent), "dropped_pct": ("dropped by its queue", percent), "emulator_late_us": ("emulator's own delay", time_of),
     "bytes": ("bytes", "{:,.0f}".format), "encode_us": ("encode", "{:.2f} us".format), "kept_us": ("into a kept buffer", "{:.2f} us".format), "decode_us": ("decode", "{:.2f} us".format),
 }
@@ -132,7 +134,8 @@ LEFT_OUT = (
     "Network cards and wires: client and server are on one machine, joined by a virtual or an emulated link, each with a core of its own. Clusters share all cores with their clients.",
     "How calls are spread over time within a cluster: where clients call several workers, latencies are the means of the workers', weighted by calls.",
     "What the kernel does for a server while its client's process runs, such as delivery over the virtual link. It is in no server's processor time.",
-    "gRPC has its own client, and the proxies have h2load. So a ratio to them compares whole stacks. All others are called by the same client, rpcnet-bench, with a UDP port for each connection.",
+    "An application: in the plots of one server, a node answers with its built-in echo, while the peers run a handler. The part handlers compares equal work.",
+    "gRPC and NATS have their own clients, and the proxies have h2load. So a ratio to them compares whole stacks. All others are called by the same client, rpcnet-bench, with a UDP port for each connection.",
     "Headers: Gbit/s count the payload, in one direction. The limit of AES-GCM alone is the median of its rounds in the whole run, on datagrams of 1,400 bytes.",
     "A node polls while it waits, which counts as processor time. Busy time counts only the turns that found work: it shows what a core can do when its clients are fast enough.",
 )

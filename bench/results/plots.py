@@ -1,5 +1,6 @@
 """The plots of the manual, as SVG files."""
 from collections.abc import Sequence
+from itertools import accumulate
 from typing import Any
 
 import further_tables
@@ -23,13 +24,15 @@ text { font: 14px sans-serif; fill: #1f2328 }
 .s2n-quic { stroke: #1a9e77; fill: #1a9e77 }
 .s2n-quic .line { stroke-dasharray: 2 3 }
 .grpc { stroke: #c060b8; fill: #c060b8 }
-@media (prefers-color-scheme: dark) { .back { fill: #0d1117 } text { fill: #e6edf3 } .grid { stroke: #30363d } }
-"""
-PROXY_STYLE = """.haproxy { stroke: #d1434b; fill: #d1434b }
+.haproxy { stroke: #d1434b; fill: #d1434b }
 .nginx { stroke: #7d8590; fill: #7d8590 }
 .nginx .line { stroke-dasharray: 8 4 }
+.variant .line { stroke-dasharray: 6 5 }
+@media (prefers-color-scheme: dark) { .back { fill: #0d1117 } text { fill: #e6edf3 } .grid { stroke: #30363d } }
 """
 SERVERS = {**NODE, **PROXIES, **PEERS}
+# The classes of a series, where they differ from its key. A variant has its server's colour, and is dashed.
+CLASSES = {"direct": "node", "forwarded": "node variant", "grpcio": "grpc", "haproxy-tuned": "haproxy variant", "haproxy, tuned": "haproxy variant"}
 SIZE_AXIS = "payload of a call, 16 in flight"
 TITLE, LEGEND = 36, 36  # heights, in pixels
 
@@ -41,7 +44,7 @@ def panel(left: int, title: str, x_title: str, by_size: dict[int, dict[str, Any]
         rate = figures[PER_CPU.key]
         return size, Figure(scale * rate["median"], scale * rate["min"], scale * rate["max"])
 
-    series = [(who, name, False, points) for who, name in SERVERS.items() if (points := [point(size, ways[who]) for size, ways in by_size.items() if who in ways])]
+    series = [(CLASSES.get(who, who), name, False, points) for who, name in SERVERS.items() if (points := [point(size, ways[who]) for size, ways in by_size.items() if who in ways])]
     if not series:
         return f'<text x="{left + WIDTH // 2}" y="{TITLE + HEIGHT // 2}" text-anchor="middle">{title}: no result</text>'
     return titled(left, title, lines(title, x_title, series, octets, how=lambda f: spread(vars(f), count), linear_y=in_gigabits))
@@ -52,33 +55,33 @@ def titled(left: int, title: str, drawn: str) -> str:
     return f'<text class="title" x="{left + WIDTH // 2}" y="26" text-anchor="middle">{title}</text>\n{placed}'
 
 
-def sheet(panels: Sequence[str], names: dict[str, str], style: str) -> str:
-    """Two panels above a legend. names: of the series, by their classes."""
+def sheet(panels: Sequence[str], names: dict[str, str]) -> str:
+    """Two panels above a legend. names: of the series, by their keys."""
     width, height = 2 * WIDTH, TITLE + HEIGHT + LEGEND
-    x, y = 510 - 80 * len(names), height - LEGEND // 2
-    legend = [f'<g class="{who}"><path class="line" d="M{x + 160 * i} {y}h36"/></g><text x="{x + 44 + 160 * i}" y="{y + 5}">{name}</text>'
-              for i, (who, name) in enumerate(names.items())]
+    *starts, end = accumulate((60 + 8 * len(name) for name in names.values()), initial=0)
+    x, y = (width - end) // 2, height - LEGEND // 2
+    legend = [f'<g class="{CLASSES.get(who, who)}"><path class="line" d="M{x + start} {y}h36"/></g><text x="{x + start + 42}" y="{y + 5}">{name}</text>'
+              for start, (who, name) in zip(starts, names.items(), strict=True)]
     return "\n".join([
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}">',
-        f'<style>{style}</style>\n<rect class="back" width="{width}" height="{height}" rx="6"/>', *panels, *legend, "</svg>\n"])
+        f'<style>{STYLE}</style>\n<rect class="back" width="{width}" height="{height}" rx="6"/>', *panels, *legend, "</svg>\n"])
 
 
 def run_plot(run: Run) -> str:
     path, payloads = (run["medians"].get(part, {}) for part in ("path", "payloads"))
     forwarded = {size: path.get(f"1x16, {octets(size)}", {}) for size in (1000, 10_000, 100_000)}
     direct = {int(size): ways for size, ways in payloads.items()}
+    drawn = {who: name for who, name in SERVERS.items() if any(who in ways for ways in (*forwarded.values(), *direct.values()))}
     return sheet([panel(0, "Calls forwarded per CPU second (log scale)", SIZE_AXIS, forwarded, False),
-                  panel(WIDTH, "Direct calls: Gbit echoed per CPU second", SIZE_AXIS, direct, True)], SERVERS, STYLE + PROXY_STYLE)
+                  panel(WIDTH, "Built-in echo beside handlers: Gbit per CPU second", SIZE_AXIS, direct, True)], drawn)
 
 
 def overload_plot() -> str:
-    classes = {"direct": "node", "forwarded": "node far", "grpcio": "grpc", "haproxy": "published", "haproxy-tuned": "s2n-quic"}
     names, cases = further_tables.JOB_WAYS | further_tables.JOB_PEERS, further_tables.job_cases()
 
     def by_load(left: int, title: str, key: str) -> str:
-        series = [(classes[who], name, False, [(float(load), Figure(**ways[who][key])) for load, ways in cases.items() if key in ways.get(who, {})])
+        series = [(CLASSES.get(who, who), name, False, [(float(load), Figure(**ways[who][key])) for load, ways in cases.items() if key in ways.get(who, {})])
                   for who, name in names.items()]
         return titled(left, title, lines(title, "offered load, times the capacity", series, how=lambda f: spread(vars(f), count), linear_y=True))
 
-    return sheet([by_load(0, "Answered in time, % of the capacity", "goodput_pct"), by_load(WIDTH, "Mean time until a call fails, ms", "failure_ms")],
-                 {classes[who]: name for who, name in names.items()}, STYLE + ".far .line { stroke-dasharray: 6 5 }\n")
+    return sheet([by_load(0, "Answered in time, % of the capacity", "goodput_pct"), by_load(WIDTH, "Mean time until a call fails, ms", "failure_ms")], names)

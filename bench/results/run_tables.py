@@ -1,14 +1,15 @@
 """The tables of docs/benchmarks.md: the parts of the default run of bench/run, each with the method that made it."""
 from figures import count, time_of
 from stored import (BITS, CLIENT_BUSY, CLOSED_LOOP, CRATE, EARLIER, MEMORY, NODE, P50, P99, PEERS, PER_BUSY, PER_CPU, RATE, TAIL, WALL_RATE, Cases, Quantity, Run, Table,
-                    nanoseconds, octets)
-from targets import PROXIES, percent
+                    further_busy_bytes, nanoseconds, octets)
+from targets import LONE, PATH_PEERS, PROXIES, percent, times
 
 DIRECTOR_TICK = {"tick": "with `lcores.tick: 500us`"}
 NODE_TICK = {"tick": "with `lcores.tick: 200us`"}
 PATH_CASE = "clients x in flight, payload"
 DIRECTOR_US = Quantity("director_us", "director", time_of)
 STAGES = (DIRECTOR_US, Quantity("worker_us", "worker", time_of), Quantity("application_us", "application", time_of), Quantity("servers_us", "all servers", time_of))
+BUILT_IN = "rpcnet answers with its built-in echo, which is less work than the handlers of the peers do."
 LINK_SHARE = Quantity("link_pct", "goodput", percent, True)
 CPU_USE = Quantity("cpu_pct", "use of a core", "{:.0f} %".format, compared=False)
 # The title of each row of the part lcores, by its case and who was measured.
@@ -28,16 +29,42 @@ def table(run: Run, part: str, title: str, method: str, case_title: str, quantit
     return Table(title, f"bench/run --only {part}", method, case_title, cases_of(run, part) if cases is None else cases, ours, peers, quantities, across)
 
 
+def lone_rounds(run: Run) -> str:
+    rounds = sorted(one[P50.key] for one in run["rounds_of"].get("path", {}).get(LONE, {}).get("node", []))
+    return f" A lone call's latency can fall into groups that the median hides: its rounds have {', '.join(map(time_of, rounds))}." if rounds else ""
+
+
+def busy_slope(run: Run) -> str:
+    further = further_busy_bytes(run)
+    return f" Between 1,000 and 10,000 clients, each further busy connection takes a node {octets(further)}." if further else ""
+
+
 def path_tables(run: Run) -> list[Table]:
     beside_others = {case: ways for case, ways in cases_of(run, "path").items() if ways.keys() & {*PROXIES, "in memory"}}
     return [
         table(run, "path", "Whole path", "A client calls a director, which forwards each call to a worker, where an application in C returns the payload. "
               "The director has one core. The client, the workers and their applications share the other, which limits the rate. One client is `librpcnet` "
-              "in an event loop, and has three workers. The 1,000 clients are `rpcnet-bench`, and have ten. The first table has the CPU time of each stage for one call.",
+              "in an event loop, and has three workers. The 1,000 clients are `rpcnet-bench`, and have ten. The first table has the CPU time of each stage for one call." + lone_rounds(run),
               PATH_CASE, (*STAGES, Quantity("client_us", "client", time_of), WALL_RATE, P50, P99), {**NODE, **DIRECTOR_TICK}, EARLIER, across=True),
+        table(run, "path", "Whole path beside peers", "Two other stacks do the same work on the same cores, with TLS on each hop. HAProxy forwards to workers on gRPC C++. "
+              "Its one client is gRPC C++, and its 1,000 clients are h2load. NATS delivers to a queue group of workers on libnats, from a load generator of ours. "
+              "Its workers either buffer their replies or send each at once (SendAsap). Of each peer, the better configuration counts. "
+              "NATS has no deadlines, retries or flow control for a call. Nodes poll for a while before they sleep, and the peers sleep at once.", PATH_CASE,
+              (Quantity("servers_us", "CPU time of all servers for a call", time_of), Quantity("director_us", "of that in director, proxy or broker", time_of, compared=False), WALL_RATE, P50, P99),
+              peers=PATH_PEERS, cases={case: ways for case, ways in cases_of(run, "path").items() if ways.keys() & PATH_PEERS.keys()}),
+        table(run, "bypassed", "Whole path with the kernel bypassed", "Each node and the client are virtio frontends. A switch on the workers' core stands in for the network cards: "
+              "it makes all copies, and its time does not count. The client is `rpcnet-bench`, whose connections share 64 UDP ports. The shared core limits the rate, so the director's CPU time includes polling, "
+              "which its busy time leaves out. No peer runs on this link.", PATH_CASE,
+              (*STAGES, Quantity("director_busy_us", "director, busy", time_of), Quantity("director_frames", "frames that the director sends for a call", count), WALL_RATE, P50, P99),
+              {**NODE, "jumbo": "MTU 9000"}, EARLIER, across=True),
+        table(run, "steady", "Steady load", "The whole path has 1,000 clients for ten seconds. The CPU time of all servers for a call is taken for each second.", PATH_CASE,
+              (STAGES[-1], Quantity("best_second_us", "best second", time_of), Quantity("worst_second_us", "worst second", time_of), Quantity("swing", "worst against best", times), WALL_RATE),
+              peers=EARLIER, across=True),
         table(run, "path", "Director beside proxies", "HAProxy and nginx take the director's place under the same loads, with one thread. They forward HTTP/2 with "
               "AES-128-GCM on both sides, from h2load to nghttpd. They also parse HTTP headers, and nginx needs a connection for each open call, so the figures "
-              "compare whole stacks. CPU time is that of the director or proxy alone. The director in memory runs without kernel and driver.", PATH_CASE,
+              "compare whole stacks. CPU time is that of the director or proxy alone. The director in memory runs without kernel and driver. "
+              "Tuned HAProxy has `tune.bufsize 131072`, `tune.h2.max-frame-size 65536` and `tune.h2.initial-window-size 1048576`. That helps large calls and hurts small ones, "
+              "so the better configuration counts. nginx has its default buffers.", PATH_CASE,
               (PER_CPU, Quantity("director_us", "CPU time for a call", time_of, compared=False),
                Quantity("director_user_us", "of that in user space", time_of, compared=False), WALL_RATE),
               {**NODE, **DIRECTOR_TICK, "in memory": "rpcnet in memory"}, PROXIES, beside_others),
@@ -48,8 +75,13 @@ def path_tables(run: Run) -> list[Table]:
 
 def direct_tables(run: Run) -> list[Table]:
     return [
-        table(run, "outstanding", "Calls in flight", "One connection keeps a fixed number of calls in flight.", "in flight", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, CLIENT_BUSY)),
-        table(run, "payloads", "Payload size", "One connection keeps 16 calls in flight. Request and response each have the given size.",
+        table(run, "handlers", "Direct calls to an application", "A handler returns the payload in each server. Ours is an application in C, which shares its node's core, "
+              "and the CPU time of both counts. The 1,000 calls a second are an open load, under which all servers sleep between calls.", "in flight, payload",
+              (*CLOSED_LOOP, CLIENT_BUSY), peers={**CRATE, "grpc": "gRPC"}),
+        table(run, "outstanding", "Calls in flight", f"One connection keeps a fixed number of calls in flight. {BUILT_IN} With one call in flight the node never sleeps, "
+              "while the peers do. [Open load](#open-load) has the latency of a node that sleeps too.",
+              "in flight", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, CLIENT_BUSY)),
+        table(run, "payloads", "Payload size", f"One connection keeps 16 calls in flight. Request and response each have the given size. {BUILT_IN}",
               "payload", (PER_CPU, *BITS, P50, P99, CLIENT_BUSY), peers={**EARLIER, **PEERS}),
         table(run, "growth", "Very large calls", "One connection keeps two calls in flight.", "payload", (*BITS, P50), peers={}, across=True),
         table(run, "vhost_user", "Shared memory", "The driver is `vhost_user`, so no packet passes through the kernel. There is one connection.",
@@ -58,13 +90,14 @@ def direct_tables(run: Run) -> list[Table]:
               "`peak` is a closed loop with 64 calls in flight on each connection. A peer is not offered more than its own peak, and only rpcnet is offered 172,000.",
               "offered per second", (WALL_RATE, P50, TAIL, CPU_USE), {**NODE, **NODE_TICK}, {**EARLIER, **PEERS}),
         table(run, "clients", "Many clients", "Each client has a connection, a UDP port and one call in flight. One thread plays all clients. Each round "
-              "has a new server, and memory is the growth of its resident set for each client. The node has the limits and the longer "
+              "has a new server, and memory is the growth of its resident set for each client, which includes fixed costs. The node has the limits and the longer "
               "receive queue of [the sizing guide](operations/sizing.md#thousands-of-clients), and the peers have their defaults. The figures are those of the steady "
-              "state. The warm-up leaves out the first seconds, in which a new node is slow if all 10,000 clients begin at once.", "clients",
+              "state. The warm-up leaves out the first seconds, in which a new node is slow if all 10,000 clients begin at once." + busy_slope(run), "clients",
               (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, MEMORY, Quantity("heap_bytes_each", "heap of a connection", octets), CLIENT_BUSY), peers={**CRATE, "s2n-quic": "s2n-quic"}),
         table(run, "handshakes", "Handshakes", "The client opens and closes connections, each with a full TLS handshake.", "at a time", CLOSED_LOOP, peers=CRATE),
         table(run, "memory", "Memory", "The proportional set size of all server processes: after the start, and for each of 3,000 idle connections. "
-              "The idle connections are measured once, as the mean over the 10 s between two keep-alives.", "state", (MEMORY,), peers=CRATE),
+              "The idle connections are measured once, as the mean over the 10 s between two keep-alives, and that figure includes fixed costs. "
+              "A further idle connection is the slope between a server with 1,000 and one with 3,000, measured in each round.", "state", (MEMORY,), peers=CRATE),
     ]
 
 

@@ -1,10 +1,10 @@
-"""The block of docs/operations/sizing.md that has figures: the cost of a call by load, and the worked example."""
+"""The block of docs/operations/sizing.md that has figures: the cost of a call by load, the worked example, and the cores for a link."""
 from math import ceil
 
 from figures import count, markdown
 from run_tables import STAGES
 from stored import PER_CPU, Run, median, octets
-from targets import CROWD, KILO
+from targets import BULK, CROWD, KILO
 
 # The title of each row, with its case of the part path and who was measured.
 LOADS = (
@@ -15,11 +15,16 @@ LOADS = (
     ("One client with 64 calls in flight, 32 B", "1x64, 32 B", "node"),
     ("One client with 16 calls in flight, 1 KB", KILO, "node"),
     ("One client with 16 calls in flight, 10 KB", "1x16, 10 KB", "node"),
-    ("One client with 16 calls in flight, 100 KB", "1x16, 100 KB", "node"),
+    ("One client with 16 calls in flight, 100 KB", BULK, "node"),
 )
 # What the example assumes. ASSUMED_PER_S stands in for an lcore's rate if the run has none.
 PEAK_PER_S, WORKER_PER_S, ASSUMED_PER_S, CLIENTS, RESPONSE_S = 200_000, 2000, 30_000, 20_000, 0.05
 USED_PCT, BUSY_KIB, IDLE_KIB = 70, 45, 4
+LINK_GBIT = (10, 25, 100)
+LINK_LOADS = (("1 KB, 1,000 clients", "1000x1, 1 KB", 1000), ("1 KB, one client", KILO, 1000), ("10 KB, one client", "1x16, 10 KB", 10_000), ("100 KB, one client", BULK, 100_000))
+# For each role: its stages, and how many payloads of a call pass its port in each direction.
+ROLES = {"director": (("director_us",), 2), "worker with application": (("worker_us", "application_us"), 1)}
+MTUS = {"node": 1500, "jumbo": 9000}
 
 
 def costs(run: Run) -> str:
@@ -70,4 +75,29 @@ The lcores that you need are the peak load, divided by {USED_PCT} % of the last 
 carry the load of a failed one. All of them take calls. A connection stays on one lcore, so a director needs several times as many client connections as it has lcores.
 
 {example(run)}
+
+Leave room above these figures, because clients do not spread evenly.
+"""
+
+
+def link_section(run: Run) -> str:
+    part = "bypassed" if "bypassed" in run["medians"] else "path"
+
+    def cores(case: str, size: int, who: str, role: str) -> str:
+        stages, payloads = ROLES[role]
+        call_us = sum(median(run, part, case, who, stage) or 0 for stage in stages)
+        return " / ".join(str(ceil(1000 * gbit * call_us / (8 * size * payloads))) for gbit in LINK_GBIT) if call_us else "not measured"
+
+    table = markdown(["calls", *(f"{role}, MTU {mtu}" for mtu in MTUS.values() for role in ROLES)],
+                     [[title, *(cores(case, size, who, role) for who in MTUS for role in ROLES)] for title, case, size in LINK_LOADS])
+    source = ("[on virtio](../benchmarks.md#whole-path-with-the-kernel-bypassed), with the kernel bypassed." if part == "bypassed" else
+              "[above](#size-a-cluster), which was measured over veth pairs. The cost with the kernel bypassed or at MTU 9000 is not yet measured, so plan with the columns for 1500.")
+    return f"""## Cores for a link
+
+Each cell has the cores that fill {" / ".join(map(str, LINK_GBIT))} Gbit/s with payload in both directions. **They are computed, and not run on hardware.** \
+They follow from the CPU time of a call {source}
+
+{table}
+
+A director's port carries each request and response twice, so it is full at half as many calls as a worker's. The figures have no reserve, and no time for your handler.
 """

@@ -82,3 +82,9 @@ def median(run: Run, part: str, case: str, who: str, key: str) -> float | None:
     """None: the run has no such figure."""
     figure = run["medians"].get(part, {}).get(case, {}).get(who, {}).get(key)
     return None if figure is None else float(figure["median"])
+
+
+def further_busy_bytes(run: Run) -> float | None:
+    """The memory of each further busy connection of a node, between 1,000 and 10,000. Fixed costs cancel out."""
+    few, many = (median(run, "clients", clients, "node", MEMORY.key) for clients in ("1000", "10000"))
+    return None if few is None or many is None else (10_000 * many - 1000 * few) / 9000

@@ -2,15 +2,18 @@
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from figures import count, markdown, over
+from figures import count, markdown, over, spread, time_of
 from layout import link, listed, losses
-from run_tables import LINK_SHARE
-from stored import CRATE, GBIT_PER_CPU, MEMORY, P50, P99, PEERS, PER_CPU, Quantity, Run, Table, median
-from targets import CROWD, KILO, PROXIES, WAYS, claims
+from run_tables import LINK_SHARE, busy_slope
+from stored import CRATE, GBIT_PER_CPU, MEMORY, P50, P99, PEERS, PER_CPU, RATE, Quantity, Run, Table, median, octets
+from targets import BULK, CROWD, KILO, LONE, NATS, PROXIES, THOUSAND, WAYS, WITH_GRPC, claims
 
 OF_ALL_SERVERS = Quantity("servers_us", "calls per CPU second", lambda us: count(1e6 / us))
 GUIDE = "The Rust crate's guide"  # a heading of the page
 GRPC = {"grpc": "gRPC"}
+STACKS = dict.fromkeys(WITH_GRPC, "HAProxy with gRPC") | dict.fromkeys(NATS, "NATS")
+HANDLERS = {**CRATE, **GRPC}
+BYPASSED, DIRECT = "Whole path with the kernel bypassed", "Direct calls to an application"
 
 
 class Row(NamedTuple):
@@ -19,30 +22,43 @@ class Row(NamedTuple):
     part: str
     case: str
     quantity: Quantity
-    peers: dict[str, str]
+    peers: dict[str, str]  # those of one name are configurations of one peer, whose best counts
     in_readme: bool = False
     who: str = "node"
+    claim: float = 0  # of the Rust crate's guide, which then takes the place of the peers
 
 
+# In the README's rows of calls, an application serves the call, and each peer is tuned and does the same work.
 ROWS = (
-    Row("Whole path", "Whole path, 1 KB, 16 in flight: calls per CPU second of all servers", "path", KILO, OF_ALL_SERVERS, {}, True),
-    Row("Whole path", "The same with 1,000 clients and 32 B", "path", CROWD, OF_ALL_SERVERS, {}),
-    Row("Whole path", "Whole path, a lone call: median latency", "path", "1x1, 32 B", P50, {}),
-    Row("Director beside proxies", "Director, 1 KB, 16 in flight: calls per CPU second", "path", KILO, PER_CPU, PROXIES, True),
-    Row("Director beside proxies", "The same with 100 KB", "path", "1x16, 100 KB", PER_CPU, PROXIES),
+    Row("Whole path", "Whole path, 1 KB, 16 in flight: calls per CPU second", "path", KILO, OF_ALL_SERVERS, STACKS, True),
+    Row("Whole path", "The same with 100 KB", "path", BULK, OF_ALL_SERVERS, STACKS, True),
+    Row("Whole path", "The same with 1,000 clients and 32 B", "path", CROWD, OF_ALL_SERVERS, STACKS, True),
+    Row(BYPASSED, "Kernel bypassed (virtio), 1,000 clients: calls per CPU second", "bypassed", CROWD, OF_ALL_SERVERS, {}, True),
+    Row(BYPASSED, "The same with one client and 100 KB", "bypassed", BULK, OF_ALL_SERVERS, {}),
+    Row("Whole path", "Whole path, a lone call: median latency (range of the rounds)", "path", LONE, P50, STACKS, True),
+    Row("Whole path", "Case study, ten workers and 1,000 clients: calls a second", "path", CROWD, RATE, {}, True, claim=180e3),
+    Row("Whole path", "Case study: p99", "path", CROWD, P99, {}, True, claim=2000),
+    Row(DIRECT, "Application without a director, 32 B, 64 in flight: calls per CPU second", "handlers", "64, 32 B", PER_CPU, HANDLERS, True),
+    Row(DIRECT, "The same with 100 KB, 16 in flight", "handlers", "16, 100 KB", PER_CPU, HANDLERS),
+    Row("Director beside proxies", "Director, 1 KB, 16 in flight: calls per CPU second", "path", KILO, PER_CPU, PROXIES),
+    Row("Director beside proxies", "The same with 100 KB", "path", BULK, PER_CPU, PROXIES),
     Row("Director beside proxies", "The same with 1,000 clients and 32 B", "path", CROWD, PER_CPU, PROXIES),
-    Row("Calls in flight", "Direct, 32 B, 64 in flight: calls per CPU second", "outstanding", "64", PER_CPU, PEERS, True),
-    Row("Payload size", "Direct, 100 KB: Gbit per CPU second", "payloads", "100000", GBIT_PER_CPU, PEERS, True),
-    Row("Many clients", "Direct, 1,000 clients: calls per CPU second", "clients", "1000", PER_CPU, {**CRATE, "s2n-quic": "s2n-quic"}, True),
-    Row("Calls in flight", "Direct, a lone call: median latency", "outstanding", "1", P50, PEERS, True),
     Row("Streams on long and lossy links", "One stream at 100 ms: share of 200 Mbit/s", "links", "100 ms, down", LINK_SHARE, GRPC),
     Row("Streams on long and lossy links", "The same through a director", "links", "100 ms, down", LINK_SHARE, {"grpc": "gRPC, direct"}, who="forwarded"),
     Row("Small calls on a lossy link", "Lone calls at 2 % loss and 20 ms: p99", "links", "2 % loss, lone calls", P99, GRPC),
-    Row("Memory", "Memory of an idle connection", "memory", "idle connection", MEMORY, CRATE, True),
+    Row("Memory", "Memory of a started server", "memory", "start", MEMORY, CRATE, True),
+    Row("Memory", "Memory of each further idle connection", "memory", "further idle connection", MEMORY, CRATE),
     Row("Handshakes", "Handshakes per CPU second", "handshakes", "16", PER_CPU, CRATE, True),
 )
+BUILT_IN_ROWS = (
+    Row("Calls in flight", "32 B, 64 in flight: calls per CPU second", "outstanding", "64", PER_CPU, PEERS),
+    Row("Payload size", "100 KB: Gbit per CPU second", "payloads", "100000", GBIT_PER_CPU, PEERS),
+    Row("Many clients", "1,000 clients: calls per CPU second", "clients", "1000", PER_CPU, {**CRATE, "s2n-quic": "s2n-quic"}),
+    Row("Open load", "Lone calls, 1,000 a second, so all servers sleep: median latency", "load", "1000", P50, PEERS),
+    Row("Calls in flight", "Lone calls back to back, so only rpcnet polls: median latency", "outstanding", "1", P50, PEERS),
+)
 TITLES = ["", "rpcnet", "peers", "against the best peer"]
-NO_RESULT = "no result"
+NO_RESULT = "not measured"
 
 
 def verdict(ours: float | None, theirs: Sequence[float | None], more_is_better: bool) -> str:
@@ -60,21 +76,40 @@ def verdict(ours: float | None, theirs: Sequence[float | None], more_is_better: 
 
 def cells(run: Run, row: Row) -> list[str]:
     q = row.quantity
-    ours, *theirs = (median(run, row.part, row.case, who, q.key) for who in (row.who, *row.peers))
-    shown = [NO_RESULT if value is None else q.show(value) for value in (ours, *theirs)]
-    peers = "; ".join(f"{name} {text}" for name, text in zip(row.peers.values(), shown[1:], strict=True))
-    return [shown[0], peers or "-", verdict(ours, theirs, q.more_is_better)]
+    best = max if q.more_is_better else min
 
+    def of_peer(name: str) -> float | None:
+        values = [median(run, row.part, row.case, who, q.key) for who in row.peers if row.peers[who] == name]
+        return None if None in values else best(value for value in values if value is not None)
 
-def cost_of_path(run: Run) -> str:
-    path_us, direct_per_s = median(run, "path", KILO, "node", "servers_us"), median(run, "payloads", "1000", "node", PER_CPU.key)
-    if path_us is None or direct_per_s is None:
-        return ""
-    return f" At 1 KB, the whole path costs the servers {path_us * direct_per_s / 1e6:.1f} times as much as a direct call."
+    ours = median(run, row.part, row.case, row.who, q.key)
+    if ours is None:
+        return [NO_RESULT, "-", "-"]
+    shown = spread(run["medians"][row.part][row.case][row.who][q.key], q.show) if row.case == LONE else q.show(ours)
+    if row.claim:
+        return [shown, f"The Rust crate's guide claims {q.show(row.claim)}", "met" if best(ours, row.claim) == ours else "**missed**"]
+    theirs = {name: of_peer(name) for name in row.peers.values()}
+    peers = "; ".join(f"{name} {NO_RESULT if value is None else q.show(value)}" for name, value in theirs.items())
+    return [shown, NO_RESULT if set(theirs.values()) == {None} else peers or "-", verdict(ours, list(theirs.values()), q.more_is_better)]
 
 
 def terms(run: Run) -> str:
-    return f"The whole path is client, director, worker and application. A direct call goes to one node's built-in echo.{cost_of_path(run)}"
+    rate, p99 = (median(run, "guide", THOUSAND, "node", q.key) for q in (RATE, P99))
+    direct = f" With direct calls to the workers' built-in echo, it reaches {count(rate)} calls a second and a p99 of {time_of(p99)}." if rate and p99 else ""
+    return ("The whole path is client, director, worker and application, and the CPU time of all servers counts. Its peers are tuned HAProxy with gRPC C++ workers, and NATS. "
+            f"The case study takes the whole path, with all clients and servers on {run['cores']} cores.{direct}")
+
+
+def not_measured(run: Run) -> str:
+    """Names the main comparisons that the run lacks."""
+    probes = {"the path with the kernel bypassed": ("bypassed", BULK, "node"), "tuned HAProxy": ("path", BULK, "haproxy, tuned, grpc"), "NATS": ("path", BULK, "nats"),
+              "direct calls to an application": ("handlers", "64, 32 B", "node")}
+    absent = [what for what, where in probes.items() if median(run, *where, RATE.key) is None]
+    return f"\n\n**Not yet measured:** {listed(absent)}. `bench/run` has these loads, but the published run lacks them. Do not assume a lead there, least of all with large calls." if absent else ""
+
+
+def linked_table(run: Run, rows: Sequence[Row]) -> str:
+    return str(markdown(TITLES, ([link(row.table, row.what), *cells(run, row)] for row in rows)))
 
 
 def worst_losses(tables: Sequence[Table]) -> Iterator[str]:
@@ -99,7 +134,7 @@ def against_guide(run: Run) -> str:
         crate.append(ways["published"] and ways["published"][1])
     counts = [f"{text} {ours.count(v)}" for v, text in ((True, "meets"), (False, "misses"), (None, "has no result for")) if v in ours]
     here = f" The crate itself meets {crate.count(True)} on this machine." if None not in crate else ""
-    return f"Of the {len(ours)} {link(GUIDE, 'figures in the guide of the Rust crate')}, rpcnet with its defaults {listed(counts)}.{here}"
+    return f"Of the {len(ours)} {link(GUIDE, 'figures in the guide of the Rust crate')}, rpcnet with its defaults and its built-in echo {listed(counts)}.{here}"
 
 
 def first_screen(run: Run, tables: Sequence[Table]) -> str:
@@ -107,7 +142,11 @@ def first_screen(run: Run, tables: Sequence[Table]) -> str:
     lost = f"**Where rpcnet loses.** Of {link('What falls short', 'all its losses')}, these are the largest in each table:\n\n{lost}" if lost else "No peer leads in this run."
     return f"""These are medians of one run of `bench/run`, with commit {run['commit']} on {run['cores']} cores of {run['cpu']}, over virtual links. {terms(run)}
 
-{markdown(TITLES, ([link(row.table, row.what), *cells(run, row)] for row in ROWS))}
+{linked_table(run, ROWS)}{not_measured(run)}
+
+**The transport alone.** In these rows, one node answers with its built-in echo, while the peers run a handler. An application costs more, so a service does not get this lead.
+
+{linked_table(run, BUILT_IN_ROWS)}
 
 {lost}
 
@@ -115,14 +154,18 @@ def first_screen(run: Run, tables: Sequence[Table]) -> str:
 
 
 def memory_costs(run: Run) -> str:
-    found = [f"{over(ours, theirs):.1f} times as much {text}"
-             for text, part, case in (("after its start", "memory", "start"), ("for a busy connection", "clients", "1000"))
-             if (ours := median(run, part, case, "node", MEMORY.key)) and (theirs := median(run, part, case, "published", MEMORY.key))]
-    return f" Compared with the memory of the Rust crate's server, a node takes {listed(found)}." if found else ""
+    ours, theirs = busy_slope(run), median(run, "clients", "1000", "published", MEMORY.key)
+    return f"{ours} The Rust crate takes {octets(theirs)} for each of 1,000." if ours and theirs else ours
+
+
+def lone_calls(run: Run) -> str:
+    asleep, awake = (median(run, part, case, "node", P50.key) for part, case in (("load", "1000"), ("outstanding", "1")))
+    return f" A lone call to a node's built-in echo takes {time_of(asleep)} at 1,000 calls a second, and {time_of(awake)} back to back, when the node never sleeps." if asleep and awake else ""
 
 
 def headline(run: Run) -> str:
     """The README's block."""
-    return (f"{markdown(TITLES, ([row.what, *cells(run, row)] for row in ROWS if row.in_readme))}\n\n"
-            f"{terms(run)}{memory_costs(run)} "
-            f"The figures are medians of [one run of {run['date']}](docs/benchmarks.md#method), on {run['cores']} cores of {run['cpu']}, over virtual links.\n")
+    return (f"{markdown(TITLES, ([row.what, *cells(run, row)] for row in ROWS if row.in_readme))}{not_measured(run)}\n\n"
+            f"{terms(run)}\n\n"
+            f"The figures are medians of [one run of {run['date']}](docs/benchmarks.md#method), on {run['cores']} cores of {run['cpu']}, over veth pairs unless a row says virtio."
+            f"{lone_calls(run)}{memory_costs(run)}\n")

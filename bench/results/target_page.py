@@ -11,7 +11,7 @@ from figures import markdown, spread
 from further_tables import OWN_PARTS
 from layout import MADE_BY, link, listed, section
 from stored import EARLIER, HERE, Run, read
-from targets import LIBRARY_TARGETS, targets
+from targets import BASELINE, LIBRARY_TARGETS, targets
 
 CONTEXT_MOST_PCT = 20  # the target for the cost of a full context
 
@@ -24,46 +24,14 @@ class Note(NamedTuple):
 
 
 NOTES = (
-    Note("A thousand clients", ("bench/run --only path whole path, 1,000 clients", "bench/run --only path director, 1,000 clients"),
-         """Each of these clients has one call in flight, so no two calls share a datagram between client and director. The levers were switched in running nodes, in a build without PGO:
-
-| lever | result |
-|---|---|
-| Batches for workers and for an application's threads | The servers' time for a call fell from between 61 and 66 us to 45 us. They are on by default |
-| `lcores.tick` at the director | With batches, the time fell to 22 us. A tick delays each call, so it is off by default |
-| Waking an application directly, also where it shares the lcore's core | It is built in: a worker's time fell from 28 us to 22 us |
-| Fewer ACKs for small packets | It is built in, and gains little beside batches |
-| Less heap for a connection | It is built in: 18.8 KB instead of 26.3 KB in the simulator |
-| PGO that trains on the whole path | It is built in |
-| Removing the send ring, gathering or the hand-over of the core | Each of them saves about 10 % under some load, so they stay |
-
-By callgrind, a director spends these instructions on a call: 2,930 on processing ACKs, 920 on prefetching, 870 on parsing frames, 680 in ngtcp2's skip lists, and 480 on the next hop."""),
-    Note("172,000 direct calls", ("bench/run --only load 172,000",),
-         "At this rate an lcore spends most of its time on waking and sending. The lever is `lcores.tick`, which trades latency for processor time. "
-         "Both targets therefore have a row with a tick, and one without."),
-    Note("A director beside proxies", ("bench/run --only path director, 1 KB", "bench/run --only path director, 100 KB"),
-         """These ratios depend much on the machine: a slower Xeon meets both targets. The levers for [a thousand clients](#a-thousand-clients) are built in. \
-A director that never polls takes about the same time for a call at both sizes, and a lone call then takes over twice as long.
-
-At 1 KB, the kernel takes 66 % of the director's time. Sending takes 41 %, of which 24 points go to waking the client and the workers on the other core: over a veth pair, the sender pays for the receiver's stack. \
-Yields take 9 %, sleeps 5 %, and receiving and forwarding the calls 22 %. At 100 KB, the kernel takes 41 %, and none of our functions takes more than 6 %."""),
-    Note("Two lcores", ("bench/run --only lcores two lcores",),
-         "The rounds of one lcore alone differ by more than this target allows. All levers are built in: lcores share no cache lines for sending, each has its own dial port, and each reads the others' counts of calls only now and then. "
-         "The profiles of one and of two lcores have the same shape, so they show no contention: the kernel takes 29 % in both, our own code 64 %, and the five largest functions are the same."),
+    Note("Gateway with large calls", ("bench/run --only gateway gateway at 100 KB",),
+         "No lever is known. Each byte passes a cipher three times as often as in a server of gRPC. The kernel takes 30 % of the time, the ciphers 22 % and libc 22 %."),
     Note("Gateway with a slow client", ("bench/run --only gateway",),
          "The client of gRPC C++ takes more time for a call than the servers, so its calls arrive a few at a time. Each such group wakes gateway, node and service in turn, "
          "which costs about as much as a lone call. The kernel then takes 42 % of the servers' time, the node's own code 11 %, nghttp2 9 %, librpcnet 8 %, OpenSSL 7 % and the gateway's own code 5 %. "
          "While the servers keep their core busy, a cheaper wake only makes the groups smaller. So the lever is to wait for larger groups, which `--tick` does. It delays calls, so it is off by default."),
-    Note("Lone calls under loss", ("bench/run --only links lone small calls",),
-         "The time to repair a lost packet sets this p99, so a profile of the processor does not explain it. "
-         "[The table](../../docs/benchmarks.md#small-calls-on-a-lossy-link) also has the result with BBR."),
-    Note("Heap of a connection", ("bench/run --only clients heap",),
-         "Two levers are built in: ngtcp2's pools grow in small steps, and connections share the buffer for a decrypted packet. "
-         "In the simulator, they took the heap from 26.3 KB to 18.8 KB. ngtcp2's own state of a connection takes 10.9 KB."),
     Note("Handshakes", ("bench/run --only handshakes",),
          "No lever is known. In a profile of commit 92b97d6, OpenSSL took 36 % of the lcore's time, X25519 13 %, libc 12 % and the kernel 11 %."),
-    Note("Large calls over shared memory", ("bench/run --only vhost_user",),
-         "No lever is known. In a profile of an earlier build, DPDK's copies to and from the other core's memory took about a third of the time."),
     Note("Ten workers", ("bench/run --only guide",), "The clients and eleven nodes share the machine's cores. No lever is known that reaches this target on two cores."),
     Note("Client library", ("bench/run --only client librpcnet, 64",), "About half of the client's time is spent in the kernel."),
     Note("Rust behind a node", ("bench/run --only rust_app",),
@@ -129,13 +97,20 @@ def against_earlier(run: Run) -> str:
               if table.peers.keys() & EARLIER.keys() and (cases := {case: ways for case, ways in table.cases.items() if ways.keys() & EARLIER.keys()})]
     if not tables:
         return ""
-    guided = run.get("profile_guided", {})
-    gain = " Only rpcnet is a profile-guided build, so the ratios include that gain." if guided.get("node") and not guided.get("earlier") else ""
     return (f"\n## Against the earlier build\n\nThe earlier build is {Path(run['earlier']).name}, named with `--earlier`. "
-            f"It is called by the same client as rpcnet.{gain}\n\n" + "\n".join(map(section, tables)))
+            f"It is called by the same client as rpcnet.\n\n" + "\n".join(map(section, tables)))
+
+
+def with_baseline_only(run: Run) -> Run:
+    """Leaves out an earlier build of another commit, or one that was built in another way. It would meet targets too easily."""
+    if Path(run["earlier"] or "").name.startswith(BASELINE[:7]) and len(set(run.get("profile_guided", {}).values())) <= 1:
+        return run
+    return {**run, "medians": {part: {case: {who: figures for who, figures in ways.items() if not who.startswith("earlier")} for case, ways in cases.items()}
+                               for part, cases in run["medians"].items()}}
 
 
 def page(run: Run) -> str:
+    run = with_baseline_only(run)
     rows = list(targets(run["medians"], run["left_out"], rounds=run["rounds_of"]))
     further = list(targets({part.name: part.cases() for part in OWN_PARTS}, (), LIBRARY_TARGETS, {part.name: part.rounds() for part in OWN_PARTS}))
     missed, further_missed = misses(rows), [*misses(further), *misses_of_other_programs()]
@@ -148,7 +123,7 @@ def page(run: Run) -> str:
 
 This page compares the stored results with the project's own targets. [benchmarks.md](../../docs/benchmarks.md) has the method and the peers.
 
-The run of commit {run['commit']} has {len(verdicts)} targets: {listed(counts)}. A target is judged by its median, and the lowest and highest values are in parentheses. A ratio of two servers is taken within each round; other ratios have the widest spread that the rounds allow. A stretch is a harder bound that is hoped for. For an open target, no way to reach it is known.
+The run of commit {run['commit']} has {len(verdicts)} targets: {listed(counts)}. A target is judged by its median, and the lowest and highest values are in parentheses. A ratio of two servers is taken within each round; other ratios have the widest spread that the rounds allow. A stretch is a harder bound that is hoped for. For an open target, no way to reach it is known. The earlier build counts only if it is `build/{BASELINE}`, and was built in the same way as rpcnet.
 
 ## Targets that are missed
 

@@ -7,8 +7,11 @@ from typing import Callable
 
 from figures import Figure, count, spread, time_of
 
-PEERS = {"published": "the Rust crate", "s2n-quic": "s2n-quic", "grpc": "gRPC"}
-PROXIES = {"haproxy": "HAProxy", "nginx": "nginx"}
+PROXIES = {"haproxy": "untuned HAProxy", "haproxy, tuned": "tuned HAProxy", "nginx": "nginx"}
+WITH_GRPC = {"haproxy, grpc": "untuned HAProxy with gRPC", "haproxy, tuned, grpc": "tuned HAProxy with gRPC"}
+NATS = {"nats": "NATS", "nats, asap": "NATS with SendAsap"}
+PATH_PEERS = {**WITH_GRPC, **NATS}
+BASELINE = "da1da1a0"  # the commit that the targets mean by the earlier build
 SIZES = {"32": "32 B", "1000": "1 KB", "10000": "10 KB", "100000": "100 KB", "1000000": "1 MB"}
 
 
@@ -38,20 +41,14 @@ class Found:
         ratio, rounds = self.ratio(part, case, figure, one, other), self.rounds and self.rounds[part][case]
         return self.paired(part, case, figure, one, other) if rounds and len(rounds[one]) == len(rounds[other]) else ratio
 
-    def against_proxies(self, case, *proxies, ours="node"):
-        """The processor time of the fastest of these proxies, as a multiple of the director's."""
-        return min((replace(self.beside("path", case, "director_us", who, ours), of=PROXIES[who] if len(proxies) > 1 else "") for who in proxies), key=lambda f: f.median)
+    def against_best(self, case, *peers):
+        """The processor time of the fastest of these peers, as a multiple of that of our whole path."""
+        return min((replace(self.beside("path", case, "servers_us", who, "node"), of=PATH_PEERS[who]) for who in peers), key=lambda f: f.median)
 
     def sizes_differ(self, theirs):
         """By how many percent the size of our encoding differs from theirs, in the codec where it differs most."""
         return max((replace(self.paired("serialization", codec, "bytes", "ours", theirs, lambda a, b: 100 * abs(a / b - 1)), of=codec)
                     for codec in self.medians["serialization"]), key=lambda f: f.median)
-
-    def against_best(self, size):
-        """Calls per CPU second, as a multiple of the fastest peer's. Only the Rust crate may be missing:
-        it answers no large call within a round."""
-        peers = [who for who in PEERS if who != "published" or who in self.medians["payloads"][size]]
-        return min((replace(self.beside("payloads", size, "rps_per_core", "node", who), of=PEERS[who]) for who in peers), key=lambda f: f.median)
 
     def between(self, part, case, other, figure):
         return self(part, case, "node", figure) / self(part, other, "node", figure)
@@ -87,45 +84,43 @@ def octets(x):
 
 
 AT_MOST, AT_LEAST = "at most", "at least"
-KILO, CROWD = "1x16, 1 KB", "1000x1, 32 B"  # cases of the part path
-TICKS = {"node": "", "tick": ", lcores.tick 500us"}
+LONE, KILO, BULK, CROWD = "1x1, 32 B", "1x16, 1 KB", "1x16, 100 KB", "1000x1, 32 B"  # cases of the whole path
 STYLES = ("threads", "asyncio")  # of a servicer
 CLIENTS = {"64, 32 B, h2load": "h2load", "64, 32 B": "the client of gRPC C++"}  # of the gateway, by case
-NODE_TICKS = {"node": "", "tick": ", lcores.tick 200us"}
+
+
+def gain(what, part, case, figure, bound, stretch):
+    return Target(f"{what}: calls per CPU second, against the earlier build", AT_LEAST, bound, times, part, lambda f: f.beside(part, case, figure, "earlier", "node"), stretch)
+
+
+def lead(load, case, name, peers, bound, stretch):
+    return Target(f"whole path, {load}: calls per CPU second, against {name}", AT_LEAST, bound, times, "path", lambda f: f.against_best(case, *peers), stretch)
+
 
 TARGETS = (
-    Target("whole path, 1 KB, 16 at a time: calls per CPU second of all servers, against the earlier build", AT_LEAST, 2, times, "path",
-           lambda f: f.beside("path", KILO, "servers_us", "earlier", "node"), 3),
-    *(Target(f"whole path, 1,000 clients{option}: calls per CPU second of all servers, against the earlier build", AT_LEAST, 1.7, times, "path",
-             lambda f, who=who: f.beside("path", CROWD, "servers_us", "earlier", who), 2.5) for who, option in TICKS.items()),
-    Target("director, 1 KB: calls per CPU second, against HAProxy", AT_LEAST, 4.5, times, "path", lambda f: f.against_proxies(KILO, "haproxy"), 6),
-    *(Target(f"director, 1,000 clients{option}: calls per CPU second, against HAProxy", AT_LEAST, 5, times, "path",
-             lambda f, who=who: f.against_proxies(CROWD, "haproxy", ours=who), 7) for who, option in TICKS.items()),
-    Target("director, 100 KB: calls per CPU second, against the better of HAProxy and nginx", AT_LEAST, 1.3, times, "path", lambda f: f.against_proxies("1x16, 100 KB", *PROXIES), 2),
-    # From the time for a call, so that a node which answers fewer calls does not look better.
-    *(Target(f"172,000 direct calls a second{option}: use of one core", AT_MOST, 45, percent, "load", lambda f, who=who: 100 * 172e3 / f("load", "172000", who, "rps_per_core"), 35)
-      for who, option in NODE_TICKS.items()),
-    *(Target(f"172,000 direct calls a second{option}: p50", AT_MOST, 500, time_of, "load", lambda f, who=who: f("load", "172000", who, "p50_us")) for who, option in NODE_TICKS.items()),
-    Target("two lcores, stop and go: capacity, against one lcore", AT_LEAST, 1.85, times, "lcores", lambda f: f.beside("lcores", "stop and go", "capacity", "two lcores", "node"), 1.95),
-    Target("choosing a worker with 32 lcores: time, against one lcore", AT_MOST, 1.5, times, "lcores", lambda f: f.beside("lcores", "choosing a worker", "busy_ns", "32 lcores", "node"), 1.2),
-    Target("the busiest of a worker's 8 lcores behind a director: share of the calls", AT_MOST, 25, percent, "lcores", lambda f: f("lcores", "worker with 8 lcores", "node", "busiest_pct"), 16),
-    *(Target(f"one stream at 100 ms and 200 Mbit/s, {way}, {route}: share of the link's rate", AT_LEAST, 85, percent, "links",
-             lambda f, way=way, who=who: f("links", f"100 ms, {way}", who, "link_pct"), 95) for who, route in (("node", "direct"), ("forwarded", "forwarded")) for way in ("down", "up")),
-    Target("lone small calls at 2 % loss and 20 ms: p99, against gRPC over TCP", AT_MOST, 0.3, times, "links", lambda f: f.beside("links", "2 % loss, lone calls", "p99_us", "node", "grpc"), 0.2),
-    Target("heap of a busy connection", AT_MOST, 22e3, octets, "clients", lambda f: f("clients", "1000", "node", "heap_bytes_each"), 18e3),
-    Target("memory of a started node, against the Rust server", AT_MOST, 4, times, "memory", lambda f: f.beside("memory", "start", "bytes_each", "node", "published"), 2),
+    gain("bypassed director, 100 KB", "bypassed", BULK, "director_us", 1.3, 1.6),
+    gain("bypassed director, 1,000 clients", "bypassed", CROWD, "director_us", 1.1, 1.4),
+    gain("whole path, 1,000 clients for 10 s", "steady", CROWD, "servers_us", 1.3, 2),
+    Target("whole path, 1,000 clients for 10 s: cost of a call in the worst second, against the best", AT_MOST, 1.5, times, "steady", lambda f: f("steady", CROWD, "node", "swing"), 1.2),
+    gain("bypassed worker and application, 100 KB", "bypassed", BULK, "backend_us", 1.2, 1.5),
+    lead("10 KB", "1x16, 10 KB", "NATS", NATS, 1.2, 1.5),
+    lead("100 KB", BULK, "NATS", NATS, 1.1, 1.5),
+    lead("100 KB", BULK, "HAProxy with gRPC", WITH_GRPC, 1.4, 2),
+    lead("1 KB", KILO, "the best peer", PATH_PEERS, 2, 5),
+    lead("1,000 clients", CROWD, "the best peer", PATH_PEERS, 2, 4),
+    Target("memory of each further idle connection", AT_MOST, 6500, octets, "memory", lambda f: f("memory", "further idle connection", "node", "bytes_each"), 5000),
     # What has to stay as it is.
-    Target("whole path, a lone call: p50, against the earlier build", AT_MOST, 1, times, "path", lambda f: f.beside("path", "1x1, 32 B", "p50_us", "node", "earlier")),
-    *(Target(f"whole path, one slow worker, calls come {case}: p99, against the earlier build", AT_MOST, 1, times, "slow_worker",
+    Target("two lcores, stop and go: capacity, against the earlier build", AT_LEAST, 0.95, times, "lcores",
+           lambda f: f.beside("lcores", "stop and go", "capacity", "two lcores", "earlier, two lcores")),
+    *(Target(f"one stream at 100 ms and 200 Mbit/s, {way}, {route}: share of the link's rate", AT_LEAST, 90, percent, "links",
+             lambda f, way=way, who=who: f("links", f"100 ms, {way}", who, "link_pct")) for who, route in (("node", "direct"), ("forwarded", "forwarded")) for way in ("down", "up")),
+    *(Target(f"whole path, one slow worker, calls come {case}: p99, against the earlier build", AT_MOST, 1.05, times, "slow_worker",
              lambda f, case=case: f.beside("slow_worker", case, "p99_us", "node", "earlier")) for case in ("evenly", "in bursts")),
     *(Target(f"direct echo, {name}: calls per CPU second, against the earlier build", AT_LEAST, 0.95, times, "payloads",
              lambda f, size=size: f.beside("payloads", size, "rps_per_core", "node", "earlier")) for size, name in SIZES.items()),
-    *(Target(f"direct echo, {name}: calls per CPU second, against the best peer", AT_LEAST, 1, times, "payloads", lambda f, size=size: f.against_best(size)) for size, name in SIZES.items()),
     Target("calls of 10 MB: CPU time for each byte, against calls of 1 MB", AT_MOST, 1.3, times, "growth", lambda f: f.between("growth", "1000000", "10000000", "gbit_per_core")),
     Target("10,000 clients: memory for each connection, against 1,000 clients", AT_MOST, 1.3, times, "clients", lambda f: f.between("clients", "10000", "1000", "bytes_each")),
     Target("full handshakes per CPU second, against the Rust server", AT_LEAST, 1, times, "handshakes", lambda f: f.beside("handshakes", "16", "rps_per_core", "node", "published"), is_open=True),
-    Target("100 KB over vhost_user: share of the AES-GCM limit", AT_LEAST, 40, percent, "vhost_user", lambda f: f("vhost_user", "16, 100 KB", "node", "aead_pct"), is_open=True),
-    Target("ten workers and 1,000 direct clients: calls a second", AT_LEAST, 180e3, count, "guide", lambda f: f("guide", "10 workers, 1,000 clients", "node", "rps"), is_open=True),
     Target("ten workers and 1,000 direct clients: p99", AT_MOST, 2000, time_of, "guide", lambda f: f("guide", "10 workers, 1,000 clients", "node", "p99_us"), is_open=True),
 )
 
@@ -144,6 +139,8 @@ LIBRARY_TARGETS = (
     *(Target(f"gateway, node and a Python servicer with {style}, 64 small calls at a time from {client}: calls per CPU second, against the better server of grpcio", AT_LEAST, 5, tenths, "gateway",
              lambda f, case=case, style=style: min((f.beside("gateway", case, "rps_per_core", f"gateway, {style}", f"grpcio, {theirs}") for theirs in STYLES), key=lambda x: x.median), 10)
       for case, client in CLIENTS.items() for style in STYLES),
+    Target("gateway at 100 KB: calls per CPU second, against gRPC C++", AT_LEAST, 1, times, "gateway",
+           lambda f: f.beside("gateway", "16, 100 KB", "rps_per_core", "gateway, C", "grpc"), is_open=True),
     Target("encoded size: difference from the Rust crates", AT_MOST, 0, percent, "serialization", lambda f: f.sizes_differ("crates")),
     Target("encoded size: difference from the guide", AT_MOST, 10, percent, "serialization", lambda f: f.sizes_differ("guide")),
     *(Target(f"bincode, {step}: time, against the {theirs}", AT_MOST, bound, times, "serialization",

@@ -3,10 +3,10 @@ import json
 import os
 import subprocess
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from typing import Any
 
-from servers import PATIENCE_S
+from servers import PATIENCE_S, Node
 
 # servers.py has put tests/harness on the path.
 from nodes import BUILD, until
@@ -23,3 +23,25 @@ def attached(node: Any, cores: str = "1", delay_us: int = 0) -> Iterator[int]:
             yield app.pid
         finally:
             app.kill()
+
+
+class WithApplication(Node):
+    """A node and its application on one core. The time of both counts."""
+
+    def __init__(self, *args: Any) -> None:
+        super().__init__(*args)
+        self.stack = ExitStack()
+
+    def start(self) -> None:
+        super().start()
+        self.app = self.stack.enter_context(attached(self.node, "0"))
+
+    def stop(self) -> None:
+        self.stack.close()
+        super().stop()
+
+    def pids(self) -> list[int]:
+        return [*super().pids(), self.app]
+
+    def busy_s(self) -> None:
+        """An application does not report its busy time."""

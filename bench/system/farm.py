@@ -15,14 +15,16 @@ CLIENT = f"{BUILD}/tools/bench/rpcnet-bench"
 
 class Farm:
     """workers: the core of each worker's lcore. behind: the workers that the director forwards to;
-    the others can only be called directly. worker_lcores: the workers' section lcores, in place of their cores."""
+    the others can only be called directly. worker_lcores: the workers' section lcores, in place of their cores.
+    plug is called with each node before it starts, and may give it another port."""
 
-    def __init__(self, workers, behind, client_core=1, director_core=0, idle="adaptive", build=BUILD, worker_lcores=None, **route):
+    def __init__(self, workers, behind, client_core=1, director_core=0, idle="adaptive", build=BUILD, worker_lcores=None, plug=lambda node: None, **route):
         self.world, self.client_core, self.behind = World(build=build), client_core, behind
         routes = [{"method": m, "tags": {"role": "worker"}, "timeout": "10s", **route} for m in ("echo", "echo_stream", "sleep", "app.*")]
         cluster = {"enabled": True, "tags": {"role": "director"}}
         try:
             self.director = self.world.add("director", limits=None, cluster=cluster, lcores={"cores": [director_core], "idle": idle}, director={"enabled": True, "routes": routes})
+            plug(self.director)
             self.director.start()
             seeds = [self.director.addr]
             self.workers = []
@@ -30,6 +32,7 @@ class Farm:
                 tags = {"role": "worker" if i in behind else "apart"}
                 self.workers.append(self.world.add(f"worker{i}", limits=None, cluster={"enabled": True, "tags": tags, "seeds": seeds},
                                                    lcores=worker_lcores or {"cores": [core], "idle": idle}))
+                plug(self.workers[-1])
                 self.workers[-1].launch()
             for worker in self.workers:
                 worker.wait_ready(30)

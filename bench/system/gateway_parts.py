@@ -19,7 +19,7 @@ from servers import GRPC, ROOT, Grpc, UdpNode, cpu_s, variant
 from nodes import run
 
 LOADS = {"64, 32 B": Load(), "1, 32 B": Load(outstanding=1), "16, 100 KB": Load(outstanding=16, payload=100_000)}
-LIGHT_CLIENT = "64, 32 B, h2load"
+H2LOADS = {"64, 32 B, h2load": Load(), "64 connections with 1, 32 B, h2load": Load(64, 1)}
 TICK = "1ms"
 MONITOR = "127.0.0.1:9090"
 FETCH = "import sys, http.client; c = http.client.HTTPConnection(sys.argv[1]); c.request('GET', '/metrics'); print(c.getresponse().read().decode())"
@@ -112,10 +112,7 @@ def with_h2load(b: Bench, server: Any, load: Load, at_edge: Callable[[], None]) 
     def popen(*command: str, **options: Any) -> Any:
         return subprocess.Popen(["ip", "netns", "exec", "rnvsc", *command], **options)
 
-    message, body = bytes([0x0A, load.payload]) + b"x" * load.payload, b.work / "message"  # field 1, of fewer than 128 bytes
-    body.write_bytes(len(message).to_bytes(5) + message)
-    return h2load.measure(popen, f"https://{server.addr}:8080/peers.Echo/Call", body, load, (load.settle_s(), LONGER * b.seconds), server.pids(),
-                          ("content-type: application/grpc", "te: trailers"), at_edge)
+    return h2load.grpc_echo(popen, f"{server.addr}:8080", b.work, load, (load.settle_s(), LONGER * b.seconds), server.pids(), at_edge)
 
 
 def one_round(b: Bench, server: Any, load: Load, client: Callable[..., Round]) -> Round:
@@ -131,7 +128,7 @@ def one_round(b: Bench, server: Any, load: Load, client: Callable[..., Round]) -
 
 
 def gateway(b: Bench) -> Part:
-    """h2load, or the client of gRPC C++, calls an echo of protobuf messages, with TLS, on one connection. The servers are
+    """h2load, or the client of gRPC C++, calls an echo of protobuf messages, with TLS. The servers are
     gRPC C++, grpcio with threads and with asyncio, and a gateway with a node and a service: in C, or the same
     servicers as grpcio's. Each server has core 0, and the processor time of all its processes counts."""
     python = service_in_python(b)
@@ -142,5 +139,5 @@ def gateway(b: Bench) -> Part:
                   variant(Grpcio, name=f"grpcio, {style}", service=(*python, "grpcio", style))]
     b.fields.update(python=sys.version.split()[0], peer=GRPCIO)
     with b.servers(*kinds) as servers:
-        cases = {LIGHT_CLIENT: (Load(), with_h2load), **{name: (load, with_grpc) for name, load in LOADS.items()}}
+        cases = {name: (load, client) for loads, client in ((H2LOADS, with_h2load), (LOADS, with_grpc)) for name, load in loads.items()}
         yield in_turn({name: {s.name: partial(one_round, b, s, *case) for s in servers} for name, case in cases.items()})

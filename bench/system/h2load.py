@@ -51,3 +51,11 @@ def measure(popen: Callable[..., Any], url: str, body: Path, load: Load, times_s
     wait_until_idle(pids)
     rps, cpu = succeeded / seconds, (cpu1 - cpu0) / (t1 - t0)
     return {"rps": rps, "errors": failed, "cpu_pct": 100 * cpu, "rps_per_core": rps / cpu}
+
+
+def grpc_echo(popen: Callable[..., Any], addr: str, work: Path, load: Load, times_s: tuple[float, float], pids: list[int], at_edge: Callable[[], None]) -> Round:
+    """Calls the echo of bench/peers/echo.proto."""
+    assert load.payload < 128, "the length of the field has one byte"
+    message, body = bytes([0x0A, load.payload]) + b"x" * load.payload, work / "message"
+    body.write_bytes(len(message).to_bytes(5) + message)
+    return measure(popen, f"https://{addr}/peers.Echo/Call", body, load, times_s, pids, ("content-type: application/grpc", "te: trailers"), at_edge)

@@ -101,3 +101,14 @@ def of_client(result):
 def of_server(rps, cpu, busy):
     """The server's figures, from its CPU time and busy time as shares of a core."""
     return {"cpu_pct": 100 * cpu, "rps_per_core": rps / cpu, "busy_pct": 100 * busy, "rps_per_busy_core": rps / busy}
+
+
+def stages(result, shares):
+    """The processor time of each stage for one call. shares: of a core, for the director, the workers and the applications."""
+    rps = result["calls"] / result["seconds"]
+    if rps == 0:
+        sys.exit(f"no call was answered within {result['seconds']:.1f} s, and {result['errors']} failed")
+    director, worker, application = (1e6 * share / rps for share in shares)
+    return {"rps": rps, **{key: result[key] for key in ("p50_us", "p99_us", "errors")}, "client_us": 1e4 * result["client_cpu_pct"] / rps,
+            "director_us": director, "worker_us": worker, "application_us": application, "backend_us": worker + application,
+            "servers_us": director + worker + application, "cpu_pct": 100 * shares[0], "rps_per_core": 1e6 / director}

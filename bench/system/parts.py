@@ -8,9 +8,10 @@ import os
 import subprocess
 import sys
 import time
+from dataclasses import replace
 from functools import partial
 
-from applications import attached
+from applications import WithApplication, attached
 from farm import Farm
 from figures import medians
 from loads import CRATE_CLIENT, Load, crate_client, measure, rpcnet_bench
@@ -21,6 +22,7 @@ KEEP_ALIVE_S = 10  # of rpcnet-bench
 BUSY_S = 3  # until all calls are in flight
 NODE_TICK = "200us"
 GUIDE_PER_S = 172_000  # what the guide of the published crate promises
+TWIN = ", twin"  # ends the name of a second server of one kind
 SIZES = (32, 1000, 10_000, 100_000, 1_000_000)
 
 Earlier = variant(Node, name="earlier")  # of the build that --earlier names
@@ -142,6 +144,14 @@ def outstanding(b):
     with b.servers(Node, Published, Plain, Grpc) as servers:
         for n in (1, 8, 64, 256) if b.named and not b.quick else (1, 64):
             yield str(n), b.calls(servers, Load(outstanding=n))
+
+
+def handlers(b):
+    """an application behind a node, beside the handlers of the peers"""
+    loads = {"64, 32 B": Load(), "16, 100 KB": Load(1, 16, 100_000), "1, 32 B": Load(outstanding=1), "1,000 calls/s, 32 B": open_load(1000)}
+    with b.servers(WithApplication, Published, Grpc) as servers:
+        for case in b.some(loads, ("64, 32 B",)):
+            yield case, {s.name: partial(b.call, s, replace(loads[case], method="app.echo" if s.name == "node" else "echo"), longer=2) for s in servers}
 
 
 def udp(b):
@@ -317,12 +327,13 @@ def mean_bytes(servers):
     return found
 
 
-def under(b, servers, load):
-    """The memory of each server under this load, once the memory has settled."""
+def under(b, servers, load, connections=None):
+    """The memory of each server under this load, once the memory has settled. connections: by name, in place of the load's."""
     with contextlib.ExitStack() as stack:
         clients = {}
         for s in servers:
-            command = ["ip", "netns", "exec", "rnvsc", *rpcnet_bench(b.build, b.work, f"{s.addr}:8080", load, 60)]
+            own = replace(load, connections=connections[s.name]) if connections else load
+            command = ["ip", "netns", "exec", "rnvsc", *rpcnet_bench(b.build, b.work, f"{s.addr}:8080", own, 60)]
             clients[s.name] = stack.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
             stack.callback(clients[s.name].kill)
         for client in clients.values():
@@ -334,6 +345,21 @@ def under(b, servers, load):
             if client.poll() is not None:  # its connections are gone, so the memory says nothing
                 sys.exit(f"the client of {name} has ended: {client.stderr.read().strip()}")
         return found
+
+
+def idle_slopes(b, servers, few, many):
+    """The ways that measure a further idle connection, without fixed costs. Each server has a twin with fewer
+    connections. Waiting takes most of a round, so its first way measures all servers at once."""
+    counts, found = {s.name: few if s.name.endswith(TWIN) else many for s in servers}, {}
+
+    def one(name):
+        if name not in found:
+            for server in servers:
+                server.restart()
+            found.update(under(b, servers, Load(rate=1), counts))
+        return {"bytes_each": (found.pop(name) - found.pop(name + TWIN)) / (many - few)}
+
+    return {name: partial(one, name) for name in counts if name + TWIN in counts}
 
 
 def memory(b):
@@ -354,6 +380,9 @@ def memory(b):
         yield "start", {s.name: partial(restarted, s) for s in servers}
         idle = under(b, servers, Load(connections=count, rate=1))
         yield "idle connection", each(idle, start, count)
+    if not b.quick:
+        with b.servers(Node, Published, *(variant(kind, name=kind.name + TWIN) for kind in (Node, Published))) as servers:
+            yield "further idle connection", idle_slopes(b, servers, 1000, count)
     if b.named and not b.quick:
         with b.servers(Node, Published) as servers:
             hundred = {s.name: settled_bytes(s) + 100 * (idle[s.name] - start[s.name]) / count for s in servers}

@@ -1,7 +1,7 @@
 """HAProxy and nginx at a director's work: they forward a POST and an answer of one size, with HTTP/2 and
 AES-128-GCM on both sides. The proxy has one thread on core 0. h2load and the servers, nghttpd, share core 1."""
-import shutil
 import sys
+from abc import ABC, abstractmethod
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
@@ -32,6 +32,12 @@ listen calls
   default-server ssl verify none alpn h2 proto h2
 {servers}
 """
+# Larger buffers, frames and windows save time for large calls, and cost time for small ones. So both configurations run.
+HAPROXY_TUNED = HAPROXY.replace("defaults\n", """  tune.bufsize 131072
+  tune.h2.max-frame-size 65536
+  tune.h2.initial-window-size 1048576
+defaults
+""")
 # Only grpc_pass speaks HTTP/2 to a server. It needs a connection for each open call.
 NGINX = """daemon off;
 master_process off;
@@ -59,31 +65,35 @@ http {{
   }}
 }}
 """
-# For each proxy: its port, its configuration, a server's line in it, and the options before the file's name.
-PROXIES = {"haproxy": (8443, HAPROXY, "  server at{port} {ip}:{port}", ["-db", "-f"]), "nginx": (8444, NGINX, "    server {ip}:{port};", ["-c"])}
+HAPROXY_SERVER = "  server at{port} {ip}:{port}"
+# For each proxy: its port, its configuration, a server's line in it, and the command before the file's name.
+PROXIES = {"haproxy": (8443, HAPROXY, HAPROXY_SERVER, ["haproxy", "-db", "-f"]), "haproxy, tuned": (8445, HAPROXY_TUNED, HAPROXY_SERVER, ["haproxy", "-db", "-f"]),
+           "nginx": (8444, NGINX, "    server {ip}:{port};", ["nginx", "-c"])}
 
 
-def missing() -> list[str]:
-    return [program for program in (*PROXIES, "h2load", "nghttpd") if shutil.which(program) is None]
-
-
-class Proxies:
-    """Both proxies and their servers, on the bridge of a farm. They end with the stack."""
+class Site(ABC):
+    """A peer on the bridge of a farm, with as many workers as the farm has. It ends with the stack."""
+    title: str
+    programs: tuple[str, ...]  # that it needs
+    fronts: dict[str, tuple[str, int]]  # the address and PID of what takes the director's place, by its name in the results
 
     def __init__(self, stack: ExitStack, farm: Any) -> None:
         self.stack, self.client = stack, farm.client
-        self.work, certs = Path(farm.world.work, "proxies"), Path(farm.world.certs)
+        self.work, self.certs = Path(farm.world.work, type(self).__name__), Path(farm.world.certs)
         self.work.mkdir()
-        (self.work / "both.pem").write_bytes((certs / "node.crt").read_bytes() + (certs / "node.key").read_bytes())
-        self.front, back = farm.world.place(), farm.world.place()
-        ports = range(9000, 9000 + len(farm.workers))
-        for port in ports:
-            self.start(back, 1, port, "nghttpd", "--htdocs", self.work, "--window-bits=20", "--connection-window-bits=24", port, certs / "node.key", certs / "node.crt")
-        self.pids = {}
-        for name, (port, config, line, options) in PROXIES.items():
-            servers = "\n".join(line.format(ip=back.ip4, port=at) for at in ports)
-            (self.work / name).write_text(config.format(cipher=CIPHER, port=port, work=self.work, servers=servers), encoding="utf-8")
-            self.pids[name] = self.start(self.front, 0, port, name, *options, self.work / name)
+        (self.work / "both.pem").write_bytes((self.certs / "node.crt").read_bytes() + (self.certs / "node.key").read_bytes())
+        self.front, self.back = farm.world.place(), farm.world.place()
+        self.ports = range(9000, 9000 + len(farm.workers))
+
+    @abstractmethod
+    def measure(self, name: str, load: Load, warmup_s: float, seconds: float) -> Round:
+        """One round through one of the fronts."""
+
+    def start_proxy(self, name: str) -> tuple[str, int]:
+        port, config, line, command = PROXIES[name]
+        servers, file = "\n".join(line.format(ip=self.back.ip4, port=at) for at in self.ports), self.work / f"{port}.conf"
+        file.write_text(config.format(cipher=CIPHER, port=port, work=self.work, servers=servers), encoding="utf-8")
+        return f"{self.front.ip4}:{port}", self.start(self.front, 0, port, *command, file)
 
     def start(self, place: Any, core: int, port: int, *command: object) -> int:
         log = self.work / f"{port}.log"
@@ -95,8 +105,19 @@ class Proxies:
             sys.exit(f"{command[0]} has ended: {log.read_text(encoding='utf-8')}")
         return int(process.pid)
 
+
+class Proxies(Site):
+    title, programs = "HAProxy and nginx", ("haproxy", "nginx", "h2load", "nghttpd")
+
+    def __init__(self, stack: ExitStack, farm: Any) -> None:
+        super().__init__(stack, farm)
+        for port in self.ports:
+            self.start(self.back, 1, port, "nghttpd", "--htdocs", self.work, "--window-bits=20", "--connection-window-bits=24", port, self.certs / "node.key", self.certs / "node.crt")
+        self.fronts = {name: self.start_proxy(name) for name in PROXIES}
+
     def measure(self, name: str, load: Load, warmup_s: float, seconds: float) -> Round:
+        addr, pid = self.fronts[name]
         body = self.work / str(load.payload)
         body.write_bytes(bytes(load.payload))
-        figures = h2load.measure(self.client.popen, f"https://{self.front.ip4}:{PROXIES[name][0]}/{body.name}", body, load, (warmup_s, seconds), [self.pids[name]])
+        figures = h2load.measure(self.client.popen, f"https://{addr}/{body.name}", body, load, (warmup_s, seconds), [pid])
         return {**figures, "director_us": 1e6 / figures["rps_per_core"]}

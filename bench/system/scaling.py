@@ -79,10 +79,10 @@ def pick(b: Bench, count: int) -> Round:
 
 
 def lcores(b: Bench) -> Part:
-    with closing(Farm([1] * 10, range(10))) as farm:
-        directors = {name: farm.another_director(f"lcores{len(cores)}", lcores={"cores": cores}, port={"rx_descriptors": 4096})
-                     for name, cores in (("node", [0]), ("two lcores", [0, 1]))}
-        yield "stop and go", {name: partial(stop_and_go, farm, director) for name, director in directors.items()}
+    with ExitStack() as stack:
+        farms = {who: stack.enter_context(closing(Farm([1] * 10, range(10), build=build))) for who, build in b.builds().items()}
+        yield "stop and go", {name: partial(stop_and_go, farms[who], farms[who].another_director(f"lcores{len(cores)}", lcores={"cores": cores}, port={"rx_descriptors": 4096}))
+                              for name, who, cores in (("node", "node", [0]), ("two lcores", "node", [0, 1]), ("earlier, two lcores", "earlier", [0, 1])) if who in farms}
     with ExitStack() as stack:
         farms = {who: stack.enter_context(closing(Farm([1], [0], build=build, worker_lcores={"count": WORKER_LCORES}))) for who, build in b.builds().items()}
         yield "worker with 8 lcores", {who: partial(spread_at_worker, farm, b.seconds) for who, farm in farms.items()}

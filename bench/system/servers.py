@@ -23,6 +23,7 @@ from command_line import RESULT_FILES  # noqa: E402
 PUBLISHED = "build/interop-target/release/interop-server"
 GRPC = "build/peers/grpc-echo"
 GRPC_STREAM = "build/peers/grpc-stream"
+NATS = "build/peers/nats-echo"
 ALLOCATOR = "libjemalloc.so.2"  # as in the crate's own benchmarks
 PATIENCE_S = 90  # for a client to connect and to end
 # How long before the measured time a server is sampled, so that the sampling is over by then.
@@ -70,9 +71,9 @@ def cue(program):
     return ("--cue",) if "--cue" in said else ()
 
 
-def sampled(commands, warmup_s, seconds, servers, count=lambda: None):
+def sampled(commands, warmup_s, seconds, servers, count=lambda: None, meanwhile=lambda: None):
     """Runs clients side by side. Once all are connected, they are told when the measured time begins.
-    This process samples just before and just after that time, and sleeps in between. servers: the
+    This process samples just before and just after that time, and in between calls meanwhile() and sleeps. servers: the
     PIDs of each. Returns the JSON object that each client prints, each server's share of a core, and
     (count() before, count() after, the seconds between them)."""
     def at(when, sample):
@@ -100,6 +101,7 @@ def sampled(commands, warmup_s, seconds, servers, count=lambda: None):
             print(begin, file=client.stdin, flush=True)
         try:
             (count0, c0), (cpu0, t0) = at(begin - COUNTERS_AHEAD_S, count), at(begin - CPU_AHEAD_S, cpu)
+            meanwhile()
             (cpu1, t1), (count1, c1) = at(begin + seconds, cpu), at(0, count)
         except OSError as why:
             sys.exit(f"a server ended during its measurement: {why}")

@@ -1,22 +1,29 @@
 """The parts of bench/run that measure what users run: client, director, worker and application. The
 director has core 0, and all else shares core 1. parts.py explains what a part is."""
+import shutil
 import sys
+import time
+from collections.abc import Callable
 from contextlib import ExitStack, closing
 from functools import partial
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
-import proxies
 from applications import attached
 from farm import Farm
 from figures import Part, Round
-from loads import Load, wait_until_idle
+from loads import Load, stages, wait_until_idle
 from parts import Bench, in_turn
-from servers import sampled
+from path_peers import HaproxyWithGrpc, Nats
+from proxies import Proxies, Site
+from servers import counters, cpu_s, sampled
+from switch import Switch
 
 DIRECTOR_TICK = "500us"
 SLOW_US = 5000
 ONE_CLIENT = {"1x64, 32 B": Load(), "1x16, 1 KB": Load(1, 16, 1000), "1x16, 10 KB": Load(1, 16, 10_000), "1x16, 100 KB": Load(1, 16, 100_000)}
+CROWDS = {"1000x1, 32 B": Load(1000, 1), "1000x1, 1 KB": Load(1000, 1, 1000)}
 
 
 def user_and_system_ticks(pids: list[int]) -> tuple[int, int]:
@@ -24,38 +31,58 @@ def user_and_system_ticks(pids: list[int]) -> tuple[int, int]:
     return sum(int(f[11]) for f in fields), sum(int(f[12]) for f in fields)
 
 
-def stages(result: dict[str, Any], shares: list[float], user_share: float) -> Round:
-    """The processor time of each stage for one call. shares: of a core, for the director, the workers and the applications."""
-    rps = result["calls"] / result["seconds"]
-    if rps == 0:
-        sys.exit(f"no call was answered within {result['seconds']:.1f} s, and {result['errors']} failed")
-    director, worker, application = (1e6 * share / rps for share in shares)
-    return {"rps": rps, **{key: result[key] for key in ("p50_us", "p99_us", "errors")}, "client_us": 1e4 * result["client_cpu_pct"] / rps,
-            "director_us": director, "director_user_us": director * user_share, "worker_us": worker, "application_us": application,
-            "servers_us": director + worker + application, "cpu_pct": 100 * shares[0], "rps_per_core": 1e6 / director}
+def swing(samples: list[tuple[float, int]]) -> Round:
+    """The cost of a call in the best and the worst second. samples: the processor time and the calls so far, after each second."""
+    steps = [(cpu1 - cpu0, calls1 - calls0) for (cpu0, calls0), (cpu1, calls1) in pairwise(samples)]
+    if not all(calls for _, calls in steps):
+        sys.exit("no call was answered for a whole second")
+    costs = [1e6 * cpu / calls for cpu, calls in steps]
+    return {"best_second_us": min(costs), "worst_second_us": max(costs), "swing": max(costs) / min(costs)}
 
 
 class WholePath:
-    """A farm with an application at each worker, which ends with the stack. slow_us: how long the first application blocks in a call."""
+    """A farm with an application at each worker, which ends with the stack. slow_us: how long the first application blocks in a call.
+    A switch takes the place of the kernel's bridge."""
 
-    def __init__(self, stack: ExitStack, build: str, workers: int, slow_us: int = 0) -> None:
-        self.farm = stack.enter_context(closing(Farm([1] * workers, range(workers), build=build)))
+    def __init__(self, stack: ExitStack, build: str, workers: int, slow_us: int = 0, switch: Switch | None = None) -> None:
+        self.farm = stack.enter_context(closing(Farm([1] * workers, range(workers), build=build, plug=switch.plug_node if switch else lambda _: None)))
+        self.port = switch.plug_client(self.farm.client) if switch else []
         self.workers = [pid for worker in self.farm.workers for pid in worker.pids().values()]
         self.apps = [stack.enter_context(attached(worker, delay_us=0 if i else slow_us)) for i, worker in enumerate(self.farm.workers)]
 
-    def measure(self, load: Load, warmup_s: float, seconds: float, *options: str, director: Any = None) -> Round:
-        """One client is librpcnet in an event loop. Many clients, or an open load, are rpcnet-bench's own."""
+    def measure(self, load: Load, warmup_s: float, seconds: float, *options: str, director: Any = None, meanwhile: Callable[[], None] = lambda: None) -> Round:
+        """One client is librpcnet in an event loop. Many clients, an open load, or a client on virtio are rpcnet-bench's own."""
         director = director or self.farm.director
         front = list(director.pids().values())
+
+        def count() -> tuple[int, ...]:
+            (lcore,) = counters(director)
+            return *user_and_system_ticks(front), lcore["lcore"]["busy_ns"], lcore["port"]["tx_frames"], lcore["forward"]["answered"]
+
         mode = ["load", "--rate", str(load.rate)] if load.rate else ["throughput"]
-        caller = ["--library", "loop"] if load.connections == 1 and not load.rate else ["--connections", str(load.connections), "--context", "empty"]
+        caller = ["--connections", str(load.connections), "--context", "empty", *self.port] if load.connections > 1 or load.rate or self.port else ["--library", "loop"]
         command = self.farm.command(director, *mode, *caller, "--method", "app.echo", "--outstanding", load.outstanding, "--payload", load.payload,
                                     "--spin", 0, "--duration", seconds, *options)
         (result,), shares, (before, after, _) = sampled([[*self.farm.client.enter, "taskset", "-c", "1", *command]], warmup_s, seconds,
-                                                        [front, self.workers, self.apps], partial(user_and_system_ticks, front))
+                                                        [front, self.workers, self.apps], count, meanwhile)
         wait_until_idle(front + self.workers + self.apps)
-        user, system = (b - a for a, b in zip(before, after, strict=True))
-        return stages(result, shares, user / max(user + system, 1))
+        user, system, busy_ns, frames, calls = (b - a for a, b in zip(before, after, strict=True))
+        figures = stages(result, shares)
+        return {**figures, "director_user_us": figures["director_us"] * user / max(user + system, 1),
+                "director_busy_us": busy_ns / 1e3 / max(calls, 1), "director_frames": frames / max(calls, 1)}
+
+    def by_second(self, load: Load, seconds: int) -> Round:
+        pids = [*self.farm.director.pids().values(), *self.workers, *self.apps]
+        samples = []
+
+        def watch() -> None:
+            began = time.monotonic()
+            for second in range(seconds + 1):
+                time.sleep(max(0, began + second - time.monotonic()))
+                samples.append((cpu_s(pids), counters(self.farm.director)[0]["forward"]["answered"]))
+
+        # The load outlasts the last sample, which would otherwise count the closing of its connections.
+        return {**self.measure(load, load.settle_s(), seconds + 0.1, meanwhile=watch), **swing(samples)}
 
 
 def of_builds(b: Bench, stack: ExitStack, workers: int, slow_us: int = 0) -> dict[str, WholePath]:
@@ -68,14 +95,28 @@ def in_memory(b: Bench, load: Load, workers: int) -> Round:
     return {"director_us": found["director_ns"] / 1e3}
 
 
+def sites(b: Bench, stack: ExitStack, farm: Farm) -> list[Site]:
+    """The peers that start."""
+    started: list[Site] = []
+    for kind in Proxies, HaproxyWithGrpc, Nats:
+        if absent := [program for program in kind.programs if shutil.which(program) is None]:
+            b.leave_out(kind.title, f"not installed: {', '.join(absent)}", failed=False)
+            continue
+        try:
+            started.append(kind(stack, farm))
+        except (Exception, SystemExit) as why:
+            b.leave_out(kind.title, why)
+    return started
+
+
 def rivals(b: Bench, stack: ExitStack, workers: int) -> tuple[dict[str, WholePath], Any]:
     """The whole path of each build, and a function that gives all ways for a load and its times."""
     paths = of_builds(b, stack, workers)
-    outside = None if proxies.missing() else proxies.Proxies(stack, paths["node"].farm)
+    peers = sites(b, stack, paths["node"].farm)
 
     def ways(load: Load, warmup_s: float, seconds: float) -> dict[str, Any]:
         return {**{who: partial(one.measure, load, warmup_s, seconds) for who, one in paths.items()},
-                **({name: partial(outside.measure, name, load, warmup_s, seconds) for name in proxies.PROXIES} if outside else {}),
+                **{name: partial(site.measure, name, load, warmup_s, seconds) for site in peers for name in site.fronts},
                 "in memory": partial(in_memory, b, load, workers)}
 
     return paths, ways
@@ -83,11 +124,9 @@ def rivals(b: Bench, stack: ExitStack, workers: int) -> tuple[dict[str, WholePat
 
 def path(b: Bench) -> Part:
     """One client has 3 workers, and 1,000 clients have 10."""
-    if absent := proxies.missing():
-        b.leave_out("HAProxy and nginx", f"not installed: {', '.join(absent)}", failed=False)
     with ExitStack() as stack:
         paths, ways = rivals(b, stack, 3)
-        yield "1x1, 32 B", {who: partial(one.measure, Load(outstanding=1), 0.2, b.seconds) for who, one in paths.items()}
+        yield "1x1, 32 B", ways(Load(outstanding=1), 0.2, b.seconds)
         for case in b.some(ONE_CLIENT, ("1x16, 1 KB", "1x16, 100 KB")):
             yield case, ways(ONE_CLIENT[case], 0.3, b.seconds)
     with ExitStack() as stack:
@@ -101,6 +140,22 @@ def path(b: Bench) -> Part:
         for name, size, longer in b.some(sizes, ()):
             load = Load(1000, 1, size)
             yield f"1000x1, {name}", {"node": partial(ours.measure, load, load.settle_s(), longer * b.seconds)}
+
+
+def bypassed(b: Bench) -> Part:
+    """The loads of `path`, with each node and the client on virtio."""
+    kinds = [*((who, build, 1500) for who, build in b.builds().items()), *b.some([("jumbo", b.build, 9000)], [])]
+    for workers, loads in b.some(((3, ONE_CLIENT), (10, CROWDS)), ((3, ONE_CLIENT),)):
+        with ExitStack() as stack:
+            paths = {who: WholePath(stack, build, workers, switch=Switch(stack, b.build, workers + 1, mtu)) for who, build, mtu in kinds}
+            for case in b.some(loads, ("1x16, 100 KB",)):
+                yield case, {who: partial(one.measure, loads[case], 0.3 + loads[case].settle_s(), 2 * b.seconds) for who, one in paths.items()}
+
+
+def steady(b: Bench) -> Part:
+    """1,000 clients for ten seconds. A short round can miss the seconds in which a call costs most."""
+    with ExitStack() as stack:
+        yield "1000x1, 32 B", {who: partial(one.by_second, Load(1000, 1), 10) for who, one in of_builds(b, stack, 10).items()}
 
 
 def slow_worker(b: Bench) -> Part:

@@ -47,8 +47,9 @@ def stored():
         "load": {"peak": {"node": rounds(1e6)}, "70 % of peak": {"node": rounds(7e5, us=20)}, "10000": {"node": rounds(1e4), "published": rounds(1e4, us=60)}},
         "guide": {f"{n} workers": {"forwarded": [{"rps": 70e3 * n, "p99_us": 2500.0, "cpu_pct": 44.0, "worker_mb": 61.0}]} for n in (3, 5)},
         "path": {"1x16, 1 KB": {who: [{"director_us": us * f, "servers_us": 3 * us * f} for f in drift]
-                                for who, us, drift in (("node", 10, (1, 2, 4)), ("earlier", 25, (1, 2, 4)), ("haproxy", 40, (1, 2, 5)))}},
-        "clients": {"1000": {"node": [{"heap_bytes_each": 46100.0}]}},
+                                for who, us, drift in (("node", 10, (1, 2, 4)), ("nats", 25, (1, 2, 4)), ("nats, asap", 30, (1, 2, 4)),
+                                                       ("haproxy, grpc", 40, (1, 2, 5)), ("haproxy, tuned, grpc", 50, (1, 2, 5)))}},
+        "memory": {"further idle connection": {"node": [{"bytes_each": 9100.0}]}},
     }
     return {"commit": "0123456789ab", "date": "2026-01-31", "cpu": "A <fast> one", "cores": 2, "kernel": "6.12", "rounds": 3, "seconds": 0.5, "load_average_before": 0.1,
             "left_out": [{"what": "gRPC & others", "why": "no <compiler>"}], "rounds_of": found,
@@ -86,10 +87,14 @@ class Statistics(unittest.TestCase):
 class Stages(unittest.TestCase):
     def test_each_stage_has_its_time_for_a_call(self):
         result = {"calls": 10_000, "seconds": 0.5, "p50_us": 1, "p99_us": 2, "errors": 0, "client_cpu_pct": 20}
-        found = whole_path.stages(result, [0.5, 0.4, 0.1], 0.6)
-        self.assertEqual([found[f"{stage}_us"] for stage in ("client", "director", "director_user", "worker", "application", "servers")], [10, 25, 15, 20, 5, 50])
+        found = loads.stages(result, [0.5, 0.4, 0.1])
+        self.assertEqual([found[f"{stage}_us"] for stage in ("client", "director", "worker", "application", "backend", "servers")], [10, 25, 20, 5, 25, 50])
         self.assertLessEqual(found.keys(), page.COLUMNS.keys())
-        self.assertRaises(SystemExit, whole_path.stages, {**result, "calls": 0}, [1, 1, 1], 1)
+        self.assertRaises(SystemExit, loads.stages, {**result, "calls": 0}, [1, 1, 1])
+
+    def test_each_second_has_its_own_cost(self):
+        self.assertEqual(whole_path.swing([(7, 500), (8, 50_500), (10, 75_500), (11, 100_500)]), {"best_second_us": 20, "worst_second_us": 80, "swing": 4})
+        self.assertRaises(SystemExit, whole_path.swing, [(7, 500), (8, 500)])
 
     def test_only_requests_of_h2load_that_succeeded_count(self):
         report = "finished in 0.80s\nrequests: 30 total, 46 started, 30 done, {} succeeded, 5 failed, 0 errored, 0 timeout\n"
@@ -119,33 +124,28 @@ class Targets(unittest.TestCase):
 
     def test_each_is_met_missed_or_not_measured(self):
         self.assertEqual(len({row["what"] for row in targets.of_run(stored())}), len(targets.TARGETS))
-        self.assertEqual(self.row("whole path, 1 KB", stored()), ("2.5x", "met"))
-        self.assertEqual(self.row("director, 1 KB", stored()), ("4x (4x-5x)", "missed"))
-        self.assertEqual(self.row("heap of a busy connection", stored()), ("46.1 KB", "missed"))
+        self.assertEqual(self.row("whole path, 1 KB", stored()), ("2.5x, NATS", "met"))
+        self.assertEqual(self.row("memory of each further idle", stored()), ("9.1 KB", "missed"))
         self.assertEqual(self.row("two lcores", stored()), (None, None))
 
     def test_rounds_are_not_paired_after_one_has_failed(self):
         run = stored()
-        run["rounds_of"]["path"]["1x16, 1 KB"]["earlier"].pop()
-        self.assertEqual(self.row("whole path, 1 KB", run), ("2.5x (0.62x-10x)", "met"))
-
-    def test_a_node_that_answers_half_of_the_load_does_not_look_idle(self):
-        run = {"left_out": [], "rounds_of": {}, "medians": {"load": {"172000": {"node": medians([loads.of_server(86_000, 0.4, 0.4)])}}}}
-        self.assertEqual(self.row("172,000 direct calls a second: use", run), ("80 %", "missed"))
+        run["rounds_of"]["path"]["1x16, 1 KB"]["nats"].pop()
+        self.assertEqual(self.row("whole path, 1 KB", run), ("2.5x (0.62x-10x), NATS", "met"))
 
     def verdict(self, ways, left_out=()):
-        found = {"payloads": {"1000": {who: medians(rounds(rps)) for who, rps in ways.items()}}}
-        row = next(row for row in targets.targets(found, left_out) if row["what"] == "direct echo, 1 KB: calls per CPU second, against the best peer")
+        found = {"path": {targets.BULK: {who: medians([{"servers_us": us}]) for who, us in ways.items()}}}
+        row = next(row for row in targets.targets(found, left_out) if row["what"].endswith("against HAProxy with gRPC"))
         return row["met"], row["found"]
 
     def test_the_best_peer_is_the_fastest(self):
-        self.assertEqual(self.verdict({"node": 240, "published": 100, "s2n-quic": 200, "grpc": 300}), ("missed", "0.8x (0.6x-1.07x), gRPC"))
+        self.assertEqual(self.verdict({"node": 100, "haproxy, grpc": 170, "haproxy, tuned, grpc": 110}), ("missed", "1.1x, tuned HAProxy with gRPC"))
 
     def test_a_peer_that_failed_gives_no_win(self):
-        ways, failed = {"node": 600, "s2n-quic": 200}, [{"what": "payloads, 1000, grpc", "failed": True}]
+        ways, failed = {"node": 100, "haproxy, grpc": 170}, [{"what": "path, 1x16, 100 KB, haproxy, tuned, grpc", "failed": True}]
         self.assertEqual(self.verdict(ways), (None, None))
         self.assertEqual(self.verdict(ways, failed), ("failed", None))
-        self.assertIn("some calls or rounds failed", self.verdict({**ways, "grpc": 100}, failed)[1])
+        self.assertIn("some calls or rounds failed", self.verdict({**ways, "haproxy, tuned, grpc": 150}, failed)[1])
 
     def test_growth_is_a_cost_above_one(self):
         found = {"growth": {"1000000": {"node": medians([{"gbit_per_core": 4}])}, "10000000": {"node": medians([{"gbit_per_core": 2}])}},
