@@ -50,9 +50,8 @@ uint32_t rn_quic_conns_next(const struct rn_quic *q, uint32_t from, bool *found,
 struct rn_quic_packets {
   uint64_t sent;
   uint64_t declared_lost; /* by RFC 9002 section 6.1 */
-  uint64_t
-      skipped; /* packet numbers not used (RFC 9000 section 21.4), and failed probes of the MTU */
-  uint64_t missing; /* packet numbers not received, below the highest one that was */
+  uint64_t skipped;       /* unused packet numbers (RFC 9000, 21.4), and lost MTU probes */
+  uint64_t missing;       /* packet numbers not received, below the highest one that was */
 };
 /* May also be called from the events of c's streams. */
 struct rn_quic_packets rn_quic_conn_packets(const struct rn_quic_conn *c);

@@ -90,7 +90,7 @@ def loss_is_counted_in_its_direction(world):
 
 
 @case
-def a_port_reaches_all_lcores_or_says_so(world):
+def a_port_reaches_all_lcores_or_warns(world):
     node, client = world.add("node", lcores={"count": 2}), world.place()
     node.start()
     words = f"load {node.addr} {BRIEF} --port af_packet:eth0 -c 48"

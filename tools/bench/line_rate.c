@@ -103,7 +103,8 @@ static const struct line_trial *run_trial(struct runner *r, const char *purpose,
 static bool pursue(struct runner *r, const char *purpose, struct loss_goal *goal) {
   for (struct loss_load load; loss_search_next(&r->search, goal, &load);) {
     const struct line_trial *t = run_trial(r, purpose, load.per_s, load.trial_s);
-    /* This may have been a pause. A second short trial costs less than the long ones that would show it. */
+    /* This may have been a pause. A second short trial costs less than the long ones that would
+     * show it. */
     if (t != NULL && t->fault == LINE_BEHIND && load.trial_s < r->search.final_s) {
       line_print_outcome(&r->report, t, false);
       t = run_trial(r, purpose, load.per_s, load.trial_s);
