@@ -78,12 +78,12 @@ async def under_load(cluster, services, serve, wanted):
     async def burst(disturb):
         texts = random.Random(len(differences)).choices(TEXTS, k=CLIENTS * CALLS_EACH)
         calls = [asyncio.create_task(clients[at % CLIENTS].call_json("embed", text)) for at, text in enumerate(texts)]
-        poison = asyncio.create_task(clients[0].call_json("embed", "\ud800"))  # the tokenizer raises for its whole batch
+        poison = asyncio.create_task(clients[0].call_json("embed", "\ud800"))
         await asyncio.wait(calls, return_when=asyncio.FIRST_COMPLETED)
         disturb()
         differences.extend(difference(got, wanted[text]) for text, got in zip(texts, await asyncio.gather(*calls), strict=True))
         await asyncio.wait([poison])
-        check(isinstance(poison.exception(), rpcnet.Internal), f"the text that cannot be read: {poison}")
+        check(isinstance(poison.exception(), rpcnet.InvalidArgument), f"the text that cannot be read: {poison}")
 
     def redeploy():
         services[0].process.terminate()
