@@ -39,7 +39,8 @@ static bool applies(const struct rn_host *h) {
 static void check_socket_directory(const struct rn_host *h, struct rn_finding *f) {
   char path[sizeof(h->cfg->port.socket)];
   const char *directory = dirname(memcpy(path, h->cfg->port.socket, sizeof(path)));
-  if (rn_host_has(h, "%s/.", directory)) {
+  const bool is_made = strcmp(directory, h->cfg->node.run_dir) == 0; /* by rpcnetd */
+  if (is_made || rn_host_has(h, "%s/.", directory)) {
     rn_found(f, RN_CHECK_FINE, "a socket in %s", directory);
     return;
   }
