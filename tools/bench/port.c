@@ -28,7 +28,7 @@
 #define TIDY_NS     UINT64_C(200000000)
 #define UDP_PORTS   64u /* the most that a port takes */
 #define LINK_MS     15000u
-#define ASKS_MAX    2000u           /* a millisecond each */
+#define ASKS_MAX    10000u          /* a millisecond each */
 #define ASKS_ENOUGH (4 * UDP_PORTS) /* further ones, once each queue has a UDP port */
 #define NOTES       16u
 

@@ -86,7 +86,8 @@ bool traffic_is_uneven(const struct bench_options *o, const struct bench_traffic
     reached += t->lcores[i].connections > 0;
     most_pct = fmax(most_pct, packets_pct(t, i));
   }
-  if (reached == t->lcore_count && most_pct * t->lcore_count <= 200) /* twice its share */
+  const double fair_pct = t->lcore_count == 2 ? 90 : 200.0 / fmax(t->lcore_count, 1);
+  if (reached == t->lcore_count && most_pct <= fair_pct)
     return false;
   const char *remedy = "Check that the node's card spreads UDP flows by their ports (RSS)";
   if (o->shares_port)
