@@ -165,7 +165,7 @@ SYSTEM = [
     system("unit.sh", 10),
     system("upgrade.sh", 25),
     system("vhost.sh", 50, pace=Pace.QUIET),
-    system("vhost_peers.py", 10),
+    system("vhost_peers.py", 10, pace=Pace.QUIET),
     system("watching.py", 15),
     system("pinning.py", 4),
     system("worker_lcores.py", 12),

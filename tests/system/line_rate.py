@@ -101,7 +101,7 @@ def a_port_reaches_all_lcores_or_warns(world):
     check("1 of the node's 2 lcores" in str(uneven), uneven)
 
 
-@case
+@long_case
 def a_file_brings_a_vlan_and_one_queue_is_named(world):
     port = {"driver": "vhost_user", "socket": f"{world.work}/shared/a.sock", "mode": "owned", "vlan": 7}
     os.mkdir(f"{world.work}/shared")

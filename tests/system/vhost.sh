@@ -132,8 +132,8 @@ check 'frontend: the node ends' stop_node 4
 echo "# two lcores"
 lcores=2 start backend
 two_queues() { "${alone[@]}" "$build/tools/bench/rpcnet-bench" throughput 192.0.2.1:8080 --port "$(port frontend)" --cores 2 --duration 0.5 --quiet 2>&1; }
-check 'a client with two queues is answered' two_queues
-same 'and closes its port without a warning' "$(two_queues | grep -c 'epoll_ctl')" 0
+quietly() { local said; { said=$(two_queues) && [[ $said != *epoll_ctl* ]]; } || { echo "$said" && false; }; }
+check 'a client with two queues is answered, and closes its port without a warning' quietly
 both_serve() { is status 'min(l["rx_datagrams"] for l in r["dataplane"]["lcores"]) > 100' True || { two_queues && false; }; }
 check 'by both lcores' within 2 both_serve
 check 'the node ends' stop_node 4
