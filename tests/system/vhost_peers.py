@@ -206,8 +206,10 @@ def with_queues(world, role, queues):
         if queues < 2:
             await_log(node, FEWER)
             check(node.total("port", "tx_shared") > 0, "port.tx_shared is 0")
-        else:
-            check("queue pair" not in node.log(), node.log())
+        else:  # while testpmd starts, it has enabled only one pair
+            shared = node.total("port", "tx_shared")
+            client.is_served(node, peer, "with all pairs enabled", 2)
+            check(node.total("port", "tx_shared") == shared, "the lcores still share a queue")
 
 
 @long_case
