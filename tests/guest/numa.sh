@@ -190,6 +190,7 @@ version_1() {
   serves 'version 1' 'lcores 3, control 2, MiB 0 76 0'
 }
 
+same 'the guest has a page of 1 GiB on nodes 0 and 1' "$(cat "$nodes"[01]/hugepages/hugepages-1048576kB/nr_hugepages | paste -sd ' ')" '1 1'
 card_on 0
 use ''
 check 'init takes the card' port init
