@@ -151,7 +151,10 @@ class Client:
             check(peer.process.poll() is None and node.process.poll() is None, f"{when}: the peer or the node has ended")
             return node.try_ask("status").get("health", {}).get("accepts")
 
-        until(is_up, 5 * PATIENCE_S, f"{when}: the port is up", 0.3)
+        def evidence():
+            return "\n# ".join((f"{when}: the port is up: {node.try_ask('status').get('health')}", *node.world.logs()))
+
+        until(is_up, 5 * PATIENCE_S, evidence, 0.3)
         before = calls_by_lcore(node)
         until(lambda: node.total("rpc", "requests") > sum(before) + 20, 5 * PATIENCE_S, f"{when}: the load goes on", 0.3)
         call_from_many(self.place)
