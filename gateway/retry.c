@@ -2,7 +2,7 @@
 #include "gateway/exchange.h"
 
 /* Of a stream. Flow control lets far less leave before a worker has accepted it. */
-#define KEPT_BYTES    (1u << 20)
+#define KEPT_BYTES (1u << 20)
 /* For a description, while workers refuse the call. With their pauses these take about 10 s: a
  * director finds a redeployed service's description only when gossip has brought its offer. */
 #define VAIN_SEARCHES 128u
