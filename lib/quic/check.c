@@ -1,6 +1,7 @@
 /* lib/quic/check.c: rn_quic_check: checks every invariant. For simulations and fuzzers. */
 #include "quic/quirks/brief.h"
 #include "quic/quic_priv.h"
+#include "quic/seg.h"
 #include "util/require.h"
 
 static int check_stream(const struct rn_quic_stream *s) {
@@ -69,7 +70,7 @@ static int check_shares(const struct rn_quic *q) {
     RN_REQUIRE(rn_share_check(all[i]) == RN_OK);
   RN_REQUIRE(q->stream_share->used == rn_slab_in_use(q->streams));
   RN_REQUIRE(q->seg_share->used == rn_slab_in_use(q->segs));
-  RN_REQUIRE(q->bulk_share->used == rn_slab_in_use(q->bulk_segs));
+  RN_REQUIRE(seg_check(q) == RN_OK);
   RN_REQUIRE(q->heap_share->used == rn_heap_in_use(q->heap));
   RN_REQUIRE(q->opening_share->used == q->stats.half_open);
   RN_REQUIRE(q->queue_share->used == admit_waiting(q));

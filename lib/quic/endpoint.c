@@ -2,6 +2,7 @@
 #include "quic/quirks/brief.h"
 #include "quic/overdue.h"
 #include "quic/quic_priv.h"
+#include "quic/seg.h"
 #include "util/layout.h"
 
 #include <string.h>
@@ -19,7 +20,7 @@
 struct layout {
   size_t conns, replies, admit, epochs, retry, aead, heap, streams, segs, bulk_segs, initials,
       reset_tokens, stream_share, seg_share, bulk_share, heap_share, conn_share, opening_share,
-      queue_share, sign_share, prefix_of, brief, kept_tokens, plain, total;
+      queue_share, sign_share, prefix_of, brief, kept_tokens, plain, long_segs, total;
 };
 
 static uint32_t aead_count(const struct rn_quic_limits *lim) {
@@ -47,6 +48,7 @@ static struct layout layout_of(const struct rn_quic_limits *lim) {
   l.streams = rn_place(&at, rn_slab_footprint(sizeof(struct rn_quic_stream), lim->streams));
   l.segs = rn_place(&at, rn_slab_footprint(RN_QUIC_SEG_BYTES, lim->segs));
   l.bulk_segs = rn_place(&at, rn_slab_footprint(RN_QUIC_BULK_SEG_BYTES, lim->bulk_segs));
+  l.long_segs = rn_place(&at, rn_slab_footprint(RN_QUIC_LONG_SEG_BYTES, seg_long_count(lim)));
   l.heap = rn_place(&at, rn_heap_footprint(lim->heap_bytes));
   l.stream_share = rn_place(&at, rn_share_footprint(lim->conns));
   l.seg_share = rn_place(&at, rn_share_footprint(lim->conns));
@@ -183,6 +185,7 @@ int rn_quic_init(void *mem, const struct rn_quic_params *p, struct rn_quic **out
   brief_init(q, base + l.brief, p->limits.streams);
   rn_slab_init(base + l.segs, RN_QUIC_SEG_BYTES, p->limits.segs, &q->segs);
   rn_slab_init(base + l.bulk_segs, RN_QUIC_BULK_SEG_BYTES, p->limits.bulk_segs, &q->bulk_segs);
+  rn_slab_init(base + l.long_segs, RN_QUIC_LONG_SEG_BYTES, seg_long_count(&q->lim), &q->long_segs);
   rn_heap_init(base + l.heap, p->limits.heap_bytes, &q->heap);
   make_shares(q, base, &l);
   rn_list_init(&q->dirty);
@@ -263,7 +266,7 @@ uint64_t rn_quic_fail_every(struct rn_quic *q, enum rn_quic_pool pool, uint32_t 
   case RN_QUIC_POOL_SEGS:
     return rn_slab_fail_every(q->segs, n);
   case RN_QUIC_POOL_BULK_SEGS:
-    return rn_slab_fail_every(q->bulk_segs, n);
+    return rn_slab_fail_every(q->bulk_segs, n) + rn_slab_fail_every(q->long_segs, n);
   case RN_QUIC_POOL_HEAP:
     return rn_heap_fail_every(q->heap, n);
   case RN_QUIC_POOL_KEYS:
@@ -285,10 +288,9 @@ size_t rn_quic_give_back(struct rn_quic *q, void (*give_back)(void *mem, size_t 
 const struct rn_quic_stats *rn_quic_stats(const struct rn_quic *q) {
   struct rn_quic_stats *s = (struct rn_quic_stats *)(uintptr_t)&q->stats;
   s->streams = rn_slab_in_use(q->streams);
-  s->segs = rn_slab_in_use(q->segs) + rn_slab_in_use(q->bulk_segs);
+  s->segs = q->seg_share->used + q->bulk_share->used;
   s->heap_bytes = rn_heap_in_use(q->heap);
   s->stream_limit = rn_slab_failures(q->streams) + q->stream_share->refused;
-  s->bulk_limit = rn_slab_failures(q->bulk_segs);
   s->heap_limit = rn_heap_failures(q->heap) + q->heap_share->refused;
   s->key_limit = rn_aead_pool_failures(q->aead);
   s->initial_limit = rn_cidmap_failures(q->initials);

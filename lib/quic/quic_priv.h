@@ -127,6 +127,7 @@ struct rn_quic_stream {
   bool overtook : 1;          /* order.c: it went ahead of a stream with much more to send */
   bool watched : 1;           /* rn_quic_stream_watch */
   bool evicted : 1;           /* room.c: it ends with the next rn_quic_tx */
+  bool is_long : 1;           /* rn_quic_stream_announce */
   unsigned int still : 3;     /* overdue.c: checks since anything moved */
   unsigned int kept_bits : 5; /* rn_quic_stream_keeps: the logarithm of the bytes */
   uint16_t payer;             /* slot of the connection whose share its segments count against */
@@ -366,7 +367,7 @@ struct rn_quic {
   } expected;
   uint64_t lent_bytes; /* rn_quic_stream_lend */
   struct rn_slab *segs;
-  struct rn_slab *bulk_segs;
+  struct rn_slab *bulk_segs, *long_segs;
   /* How much of each pool a connection may have; the holder is its slot. */
   struct rn_share *stream_share, *seg_share, *bulk_share, *heap_share;
   /* How much a client's prefix may have; the holder is its cell (admit.c). */

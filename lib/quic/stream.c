@@ -170,7 +170,8 @@ static void read_bytes(struct reader *r, uint8_t *out, size_t n) {
   while (n > 0) {
     const struct rn_quic_part *p = &r->parts[r->idx];
     size_t left = p->len - r->off, take = left < n ? left : n;
-    if (take > 0) /* data may be NULL if len is 0 */
+    /* data may be NULL if len is 0. After rn_quic_stream_relay, it may be in its place. */
+    if (take > 0 && out != p->data)
       memcpy(out, (const uint8_t *)p->data + r->off, take);
     out += take;
     n -= take;
@@ -363,6 +364,17 @@ int rn_quic_stream_lend(struct rn_quic_stream *s, const struct rn_quic_part *hea
 
 void rn_quic_stream_expect(struct rn_quic_stream *s, uint8_t *at, size_t room) {
   s->conn->q->expected = (struct expected){ .id = s->id, .at = at, .room = room };
+}
+
+uint8_t *rn_quic_stream_last(const struct rn_quic_stream *s, size_t len) {
+  struct seg *t = s->tail;
+  return t != NULL && is_long(t) && len <= t->len ? bytes_of(t) + t->len - len : NULL;
+}
+
+void rn_quic_stream_relay(struct rn_quic_stream *from, const struct rn_quic_stream *to) {
+  uint8_t *borrowed = rn_quic_stream_last(to, RN_QUIC_BORROWED_BYTES);
+  if (borrowed != NULL)
+    rn_quic_stream_expect(from, borrowed + RN_QUIC_BORROWED_BYTES, tail_room(to));
 }
 
 size_t stream_gather(const struct rn_quic_stream *s, ngtcp2_vec vec[RN_QUIC_VEC_MAX], bool *fin) {
@@ -567,8 +579,8 @@ void rn_quic_stream_own(struct rn_quic_stream *s, const struct rn_quic_stream_ev
 void *rn_quic_stream_owner(const struct rn_quic_stream *s) { return s->owner; }
 void rn_quic_stream_paid_by(struct rn_quic_stream *s, const struct rn_quic_conn *c) {
   for (const struct seg *g = s->head; g != NULL; g = g->next) {
-    rn_share_give(share_of(c->q, g), s->payer, 1);
-    rn_share_add(share_of(c->q, g), c->slot, 1);
+    rn_share_give(share_of(c->q, g), s->payer, seg_units(g));
+    rn_share_add(share_of(c->q, g), c->slot, seg_units(g));
   }
   s->payer = (uint16_t)c->slot;
   s->shares = true;

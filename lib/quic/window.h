@@ -74,3 +74,25 @@ void rn_quic_stream_keeps(struct rn_quic_stream *s, size_t bytes);
 
 /* As rn_quic_make_room, for a pool of bytes: callers are compared by bytes, not by calls. */
 rn_share_make_room rn_quic_make_room_for_bytes;
+
+/* ---- forwarding without a copy ---- */
+
+#define RN_QUIC_LONG_SEG_BYTES 32768u
+
+/* A message of this length will be written to s in pieces. A large one gets a long segment from its
+ * first byte on. */
+void rn_quic_stream_announce(struct rn_quic_stream *s, uint64_t bytes);
+
+/* Calls rn_quic_stream_expect for `from` with the room behind the send queue of `to`, if that ends
+ * in a long segment. Bytes that come there are queued by the next write to `to` without a copy. Any
+ * other write to `to` overwrites them, and its reset frees them. Both are of one endpoint. */
+void rn_quic_stream_relay(struct rn_quic_stream *from, const struct rn_quic_stream *to);
+
+/* Where the len bytes lie that were queued last. NULL: they are not in one long segment. */
+uint8_t *rn_quic_stream_last(const struct rn_quic_stream *s, size_t len);
+/* Keeps the long segment around `byte` readable until the release, even after its stream's end. The
+ * caller counts the bytes in a share of its own. */
+void rn_quic_hold(struct rn_quic *q, const uint8_t *byte);
+void rn_quic_release(struct rn_quic *q, const uint8_t *byte);
+/* Holds that were not released. Slow: for checks of invariants. */
+uint64_t rn_quic_holds(const struct rn_quic *q);

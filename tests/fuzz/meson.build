@@ -21,6 +21,7 @@ fuzz_targets = {
   'context': wire_dep,
   'description': declare_dependency(dependencies: [codec_dep, wire_dep, dep_yyjson]),
   'endpoint': harness_dep,
+  'forward': rpc_harness_dep,
   'frame': wire_dep,
   'handover': declare_dependency(dependencies: parent_dep, link_args: '-Wl,--wrap=close'),
   'http': declare_dependency(dependencies: [http_dep, dep_yyjson]),
@@ -64,7 +65,7 @@ fuzz_more = {
 }
 # Targets that make a handshake for each input, or simulate minutes of a cluster, get a fifth of
 # the changes.
-fuzz_slow = ['steady', 'clusters', 'endpoint', 'ops', 'sessions']
+fuzz_slow = ['steady', 'clusters', 'endpoint', 'forward', 'ops', 'sessions']
 fuzz_inc = [inc, include_directories('..')]
 
 foreach name, dep : fuzz_targets

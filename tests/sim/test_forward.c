@@ -116,14 +116,18 @@ static void prepare(struct world *w) {
 }
 
 static void begin(struct world *w) {
-  static const struct net_link link = { .delay_ns = 5 * MS, .jitter_ns = MS, .loss = 0.02 };
+  /* Without jitter, packets come in bursts, which the director decrypts into its send queues. */
+  static const struct net_link links[] = {
+    { .delay_ns = 5 * MS, .jitter_ns = MS, .loss = 0.02 },
+    { .delay_ns = 5 * MS, .loss = 0.005, .corrupt = 0.005, .late = 0.005, .late_ns = MS },
+  };
   char replay[128];
   fixed_seed(w->seed);
   prepare(w);
   snprintf(replay, sizeof(replay), "tests/sim/test_forward --scenario %s --seed %" PRIu64,
            w->sc->name, w->seed);
   net_set_replay(w->d.net, replay);
-  must(w, director_world_start(&w->d, &link, 10000 * MS), "no handshake");
+  must(w, director_world_start(&w->d, &links[w->seed % 5 % 2], 10000 * MS), "no handshake");
 }
 
 /* ---- trouble ---- */

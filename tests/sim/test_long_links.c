@@ -436,7 +436,7 @@ TEST_WITH(a_thousand_slow_readers_leave_room_for_a_fast_one, NULL, end) {
   const struct rn_quic *q = world.dir.base.q;
   const struct rn_forward_stats *forward = rn_forward_stats(world.dir.forward);
   const uint64_t held = (uint64_t)rn_slab_in_use(q->segs) * RN_QUIC_SEG_BYTES +
-                        (uint64_t)rn_slab_in_use(q->bulk_segs) * RN_QUIC_BULK_SEG_BYTES +
+                        q->bulk_share->used * RN_QUIC_BULK_SEG_BYTES +
                         forward->buffers * RN_FORWARD_BUFFER_BYTES;
   print_message("the director holds %u bytes for each\n", (unsigned)(held / READERS));
   assert_in_range(held / READERS, 1, RN_QUIC_FIRST_WINDOW);
@@ -596,8 +596,7 @@ TEST_WITH(a_far_client_that_stands_still_holds_only_its_share, NULL, end) {
   world.client.host->still_until_ns = net_now(world.net) + 1000 * MS;
   run_for(900 * MS);
   const struct rn_share *windows = world.dir.forward->window_share;
-  const uint64_t held =
-      (uint64_t)rn_slab_in_use(world.dir.base.q->bulk_segs) * RN_QUIC_BULK_SEG_BYTES;
+  const uint64_t held = world.dir.base.q->bulk_share->used * RN_QUIC_BULK_SEG_BYTES;
   print_message("%u bytes of windows, %u held\n", (unsigned)windows->used, (unsigned)held);
   assert_in_range(windows->used, windows->total / 16, rn_share_most(windows) + 1000);
   assert_in_range(held, 1, rn_share_most(windows) + streams * 80000);

@@ -353,6 +353,8 @@ static void forward_take(void *ctx, void *route, const struct rn_rpc_arrival *a,
   call_enter(k);
   if (call_hears(k, bytes, len, fin))
     call_begin(k, &(struct fwd_first){ bytes, len, &a->context });
+  if (!call_is_whole(k))
+    pump_expect_request(k);
   call_leave(k);
 }
 
@@ -370,6 +372,8 @@ static void client_data(void *owner, struct rn_quic_stream *s, const uint8_t *da
   if (k->place != PLACE_ENDED &&
       ((!was_asked && call_is_asked(k) && k->replay == REPLAY_HEDGE) || pump_meets_empty(k)))
     call_arm(k);
+  if (!call_is_whole(k))
+    pump_expect_request(k);
   call_leave(k);
 }
 static void client_stop(void *owner, struct rn_quic_stream *s) {
@@ -414,6 +418,8 @@ static void worker_data(void *owner, struct rn_quic_stream *s, const uint8_t *da
     return;
   call_enter(t->call);
   status_translate(t, data, len, fin);
+  if (!fin)
+    pump_expect_response(t);
   call_leave(t->call);
 }
 

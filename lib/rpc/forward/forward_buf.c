@@ -1,4 +1,7 @@
-/* lib/rpc/forward/forward_buf.c: keeps bytes for a slow receiver or for a retry. */
+/* lib/rpc/forward/forward_buf.c: keeps bytes for a slow receiver or for a retry.
+ *
+ * A chunk may refer to bytes in the worker's send queue. It is taken and counted like one with a
+ * copy. So the limits are the same for both, and a reference can always become a copy. */
 #include "quic/window.h"
 #include "rpc/forward/forward_priv.h"
 #include "util/err.h"
@@ -45,15 +48,44 @@ static struct fwd_chunk *next_chunk(struct fwd_call *k, struct fwd_buf *b,
   return c;
 }
 
+static void make_copy(struct fwd_call *k, struct fwd_chunk *c) {
+  const uint8_t *held = c->bytes;
+  c->bytes = memcpy(c + 1, held, c->len);
+  rn_quic_release(k->f->quic, held);
+}
+
+/* The next bytes do not follow those to which b's tail refers. The tail becomes a copy, so that it
+ * can be filled. So do all chunks of that segment, unless they use half of it. */
+static void leave_segment(struct fwd_call *k, struct fwd_buf *b) {
+  struct fwd_chunk *first = b->head;
+  for (const struct fwd_chunk *c = b->head; c != b->tail; c = c->next) {
+    if (c->bytes + c->len != c->next->bytes)
+      first = c->next;
+  }
+  if (b->tail->at - first->at >= RN_QUIC_LONG_SEG_BYTES / 2)
+    first = b->tail;
+  for (struct fwd_chunk *c = first; c != NULL; c = c->next)
+    make_copy(k, c);
+}
+
+/* refers: data is from rn_quic_stream_last. */
 static __attribute__((noinline)) int append_chunks(struct fwd_call *k, struct fwd_buf *b,
                                                    struct fwd_chunk *small, const uint8_t *data,
-                                                   size_t len) {
+                                                   size_t len, bool refers) {
+  if (len > 0 && b->tail != NULL && chunk_refers(b->tail, small) &&
+      !(refers && data == b->tail->bytes + b->tail->len))
+    leave_segment(k, b);
   while (len > 0) {
     struct fwd_chunk *c = b->tail;
     if ((c == NULL || c->len == c->cap) && (c = next_chunk(k, b, small)) == NULL)
       return RN_ERR_LIMIT;
     size_t room = c->cap - c->len, n = len < room ? len : room;
-    memcpy(c->bytes + c->len, data, n);
+    if (refers && c->len == 0 && c != small) {
+      c->bytes = (uint8_t *)(uintptr_t)data;
+      rn_quic_hold(k->f->quic, data);
+    }
+    if (!chunk_refers(c, small))
+      memcpy(c->bytes + c->len, data, n);
     c->len += (uint32_t)n;
     b->end += n;
     data += n;
@@ -65,7 +97,7 @@ static __attribute__((noinline)) int append_chunks(struct fwd_call *k, struct fw
 int buf_append(struct fwd_call *k, struct fwd_buf *b, struct fwd_chunk *small, const uint8_t *data,
                size_t len) {
   if (small == NULL || b->head != NULL || len - 1 >= small->cap)
-    return append_chunks(k, b, small, data, len);
+    return append_chunks(k, b, small, data, len, false);
   small->next = NULL; /* most requests and contexts fit */
   small->at = b->end;
   small->len = (uint32_t)len;
@@ -73,6 +105,10 @@ int buf_append(struct fwd_call *k, struct fwd_buf *b, struct fwd_chunk *small, c
   b->end += len;
   memcpy(small->bytes, data, len);
   return RN_OK;
+}
+
+int buf_refer(struct fwd_call *k, const uint8_t *queued, size_t len) {
+  return append_chunks(k, &k->req, &k->small, queued, len, true);
 }
 
 const uint8_t *buf_at(const struct fwd_buf *b, uint64_t at, size_t *len) {
@@ -104,6 +140,8 @@ void buf_trim(struct fwd_call *k, struct fwd_buf *b, const struct fwd_chunk *sma
       b->tail = NULL;
     if (c == small)
       continue;
+    if (chunk_refers(c, small))
+      rn_quic_release(k->f->quic, c->bytes);
     rn_share_give(k->f->chunk_share, k->holder, 1);
     rn_slab_give(k->f->chunks, c);
     k->f->stats.buffers--;

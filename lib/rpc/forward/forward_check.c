@@ -60,14 +60,32 @@ static int check_call(const struct rn_forward *f, const struct fwd_call *k, uint
   return err == RN_OK ? check_buf(&k->resp, NULL, chunks) : err;
 }
 
+/* The segments that k holds have at most twice the size of its bytes, apart from the last one. */
+static int check_holds(const struct fwd_call *k, uint64_t *holds) {
+  uint64_t segments = 0;
+  const uint8_t *end = NULL;
+  for (const struct fwd_chunk *c = k->req.head; c != NULL; c = c->next) {
+    if (!chunk_refers(c, &k->small))
+      continue;
+    ++*holds;
+    segments += c->bytes != end;
+    end = c->bytes + c->len;
+  }
+  RN_REQUIRE(segments <= 1 + 2 * k->req.end / RN_QUIC_LONG_SEG_BYTES);
+  return RN_OK;
+}
+
 int rn_forward_check(const struct rn_forward *f) {
-  uint64_t calls = 0, chunks = 0;
+  uint64_t calls = 0, chunks = 0, holds = 0;
   for (const struct rn_list *n = f->calls.next; n != &f->calls; n = n->next) {
-    int err = check_call(f, RN_LIST_ENTRY(n, struct fwd_call, node), &chunks);
+    const struct fwd_call *k = RN_LIST_ENTRY(n, struct fwd_call, node);
+    int err = check_call(f, k, &chunks);
+    err = err == RN_OK ? check_holds(k, &holds) : err;
     if (err != RN_OK)
       return err;
     calls++;
   }
+  RN_REQUIRE(holds == rn_quic_holds(f->quic));
   RN_REQUIRE(calls == f->stats.in_flight && calls == rn_slab_in_use(f->slab));
   RN_REQUIRE(chunks == f->stats.buffers && chunks == rn_slab_in_use(f->chunks));
   RN_REQUIRE(rn_share_check(f->call_share) == RN_OK && f->call_share->used == calls);

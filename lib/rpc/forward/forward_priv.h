@@ -41,6 +41,11 @@ struct fwd_chunk {
   uint8_t *bytes;
 };
 
+/* Whether c's bytes lie in a send segment that it holds. Its own room is then unused. */
+static inline bool chunk_refers(const struct fwd_chunk *c, const struct fwd_chunk *small) {
+  return c != small && c->bytes != (const uint8_t *)(c + 1);
+}
+
 /* Offsets count all bytes of a direction. The bytes from base to end are kept. */
 struct fwd_buf {
   struct fwd_chunk *head, *tail;
@@ -289,6 +294,8 @@ void call_on_timer(struct rn_timer *t);
  * NULL. RN_OK or RN_ERR_LIMIT. */
 int buf_append(struct fwd_call *k, struct fwd_buf *b, struct fwd_chunk *small, const uint8_t *data,
                size_t len);
+/* The same for bytes of the request, by reference. queued: from rn_quic_stream_last. */
+int buf_refer(struct fwd_call *k, const uint8_t *queued, size_t len);
 /* The bytes at offset `at`, base <= at < end; *len: how many, at least 1. */
 const uint8_t *buf_at(const struct fwd_buf *b, uint64_t at, size_t *len);
 /* Copies the first bytes of b, of which none was trimmed. Returns how many, at most cap. */
@@ -380,6 +387,10 @@ void answer_stream_ends(const struct fwd_try *t);
 /* forward_pump.c */
 /* Passes on bytes of the request. */
 void pump_request(struct fwd_call *k, const uint8_t *data, size_t len);
+/* Have the next bytes of the request, or of t's answer, decrypted into the receiver's send queue.
+ * Call them last in an event that brought bytes. */
+void pump_expect_request(struct fwd_call *k);
+void pump_expect_response(const struct fwd_try *t);
 /* Keeps bytes of the request that no worker takes now. False: there is no room, and k has ended. */
 bool pump_keep(struct fwd_call *k, const uint8_t *data, size_t len);
 /* Passes on bytes of the answer, from k->from. */

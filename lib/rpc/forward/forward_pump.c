@@ -1,7 +1,9 @@
 /* lib/rpc/forward/forward_pump.c: passes bytes from one stream to the other.
  *
  * Bytes that the receiver's send queue takes are passed on without being kept. Bytes that it
- * refuses are kept. forward_credit.c bounds both. */
+ * refuses are kept. forward_credit.c bounds both.
+ *
+ * The first packet of a burst is copied to that queue. The others are decrypted right behind it. */
 #include "rpc/forward/forward_priv.h"
 #include "util/err.h"
 
@@ -100,18 +102,40 @@ static void keep_no_more(struct fwd_call *k) {
     try_end(a->sent < b->sent ? a : b, RN_FORWARD_DROPPED);
 }
 
-/* If there is only one worker, and it has all bytes so far, writes the new ones straight to it.
- * False: not written. */
-static bool pass_to_worker(struct fwd_call *k, const uint8_t *data, size_t len, bool fin) {
+/* The only try, if it has all bytes so far and takes more. Otherwise NULL. */
+static struct fwd_try *sole_listener(struct fwd_call *k) {
   struct fwd_try *t = &k->tries[try_is_live(&k->tries[1])];
   if (!try_listens(t) || t->sent < k->req.end || (t != k->tries && try_is_live(k->tries)))
+    return NULL;
+  return t;
+}
+
+void pump_expect_request(struct fwd_call *k) {
+  const struct fwd_try *t = sole_listener(k);
+  if (t != NULL)
+    rn_quic_stream_relay(k->client, t->s);
+}
+
+/* Keeps the bytes that were just written to t. */
+static int keep_for_retry(const struct fwd_try *t, const uint8_t *data, size_t len) {
+  struct fwd_call *k = t->call;
+  const uint8_t *queued = t->sent > SMALL_BYTES ? rn_quic_stream_last(t->s, len) : NULL;
+  return queued != NULL ? buf_refer(k, queued, len) : buf_append(k, &k->req, &k->small, data, len);
+}
+
+/* Writes new bytes straight to the sole listener. False: not written. */
+static bool pass_to_worker(struct fwd_call *k, const uint8_t *data, size_t len, bool fin) {
+  struct fwd_try *t = sole_listener(k);
+  if (t == NULL)
     return false;
+  if (k->request == REQUEST_PARTIAL)
+    rn_quic_stream_announce(t->s, k->params_bytes);
   if (write_to_worker(t, data, len, fin) != RN_OK)
     return false;
   t->sent += len;
   t->fin_sent = fin;
   k->f->stats.request_bytes += len;
-  if (k->replay != REPLAY_NONE && buf_append(k, &k->req, &k->small, data, len) == RN_OK)
+  if (k->replay != REPLAY_NONE && keep_for_retry(t, data, len) == RN_OK)
     return true;
   if (k->replay != REPLAY_NONE)
     keep_no_more(k);
@@ -179,6 +203,12 @@ static void after_write(struct fwd_call *k, int err, bool credit_is_due) {
     end_failed(k, RN_REASON_FWD_BROKEN);
   else if (k->response == RESPONSE_PASSING && credit_is_due)
     credit_worker(k);
+}
+
+void pump_expect_response(const struct fwd_try *t) {
+  const struct fwd_call *k = t->call;
+  if (k->from == t && t->s != NULL && buf_empty(&k->resp))
+    rn_quic_stream_relay(t->s, k->client);
 }
 
 void pump_to_client(struct fwd_call *k) {

@@ -206,6 +206,14 @@ static void fail(struct fwd_try *t, int err) {
     try_failed(t, RN_SETBACK_DROPPED, RN_FORWARD_BROKEN, RN_REASON_FWD_BROKEN);
 }
 
+/* The head of a unary result ends with its length. */
+static void announce_result(const struct fwd_call *k, const struct rn_quic_part *body) {
+  const uint8_t *head = body->data;
+  if (k->kind == RN_HANDLER_UNARY && !k->reading.is_error && k->reading.at == body->len &&
+      body->len >= RN_WIRE_RESULT_HEAD_BYTES)
+    rn_quic_stream_announce(k->client, rn_wire_u64(head + RN_WIRE_RESULT_HEAD_BYTES - 8));
+}
+
 void status_translate(struct fwd_try *t, const uint8_t *data, size_t len, bool fin) {
   struct fwd_call *k = t->call;
   struct fwd_reading *r = &k->reading;
@@ -253,6 +261,8 @@ void status_translate(struct fwd_try *t, const uint8_t *data, size_t len, bool f
     fail(t, err);
     return;
   }
+  if (!fin)
+    announce_result(k, &p.parts[PART_BODY]);
   k->resp_credited += p.parts[PART_HEAD].len + p.parts[PART_TRAILER].len; /* they are ours */
   if (p.parts[PART_HEAD].len + p.parts[PART_TRAILER].len == 0) /* empty parts cost time */
     pump_response(k, &p.parts[PART_BODY], 1, fin);

@@ -3,6 +3,7 @@
  * client does wrong does not count against the worker. */
 #include "forward_world.h"
 #include "quic/quic_priv.h"
+#include "quic/window.h"
 
 #define WINDOW     (128u << 10) /* the first one of the director's streams */
 #define SEND_BYTES (64u << 10)
@@ -309,6 +310,60 @@ static void a_request_that_begins_again_is_credited_once(void **state) {
   run_ms(50);
 }
 
+static void most_packets_of_a_large_call_are_decrypted_in_place(void **state) {
+  (void)state;
+  const struct rn_quic *q = world->dir.base.q;
+  echoes(big, 200000); /* widens the congestion windows */
+  const uint64_t before = q->steady.in_place;
+  echoes(big, 50 * 1200);
+  assert_in_range(q->steady.in_place - before, 60, 100);
+}
+
+/* Sends a part of a request for `big`, in pieces that the worker acknowledges one by one. */
+static void begin_in_pieces(size_t params_bytes, size_t pieces, size_t each) {
+  uint8_t head[RN_WIRE_REQUEST_HEAD_BYTES(11)];
+  struct rn_quic_stream *s;
+  world->dir.routes[0].cfg.idempotent = true;
+  echoes(big, 100000);
+  slow_client_start();
+  rn_wire_request_head(head, 1, "binary_echo", 11, params_bytes);
+  assert_int_equal(rn_quic_stream_open(slow.conn, &s), RN_OK);
+  assert_int_equal(rn_quic_stream_write(s, head, sizeof(head), false), RN_OK);
+  for (size_t i = 0; i < pieces; i++) {
+    assert_int_equal(rn_quic_stream_write(s, big + i * each, each, false), RN_OK);
+    run_ms(50);
+  }
+}
+
+static void a_sender_of_pieces_holds_one_long_segment(void **state) {
+  (void)state;
+  begin_in_pieces(16000, 3, 5000);
+  assert_int_equal(rn_slab_in_use(world->dir.base.q->long_segs), 1);
+  assert_int_equal(stats()->buffers, 4);
+  rn_quic_close_all(slow.q, net_now(world->net), 0);
+  run_ms(500);
+  assert_int_equal(rn_slab_in_use(world->dir.base.q->long_segs), 0);
+}
+
+static void a_kept_request_outlives_the_queue_that_it_lies_in(void **state) {
+  (void)state;
+  struct outcome o = { 0 };
+  world->dir.routes[0].cfg.idempotent = true;
+  echoes(big, 100000);
+  cut_off(0);
+  call(&o, "binary_echo", big + 1, 15000);
+  run_ms(10);
+  assert_int_equal(rn_quic_holds(world->dir.base.q), 4);
+  set_there(false, true, false);
+  world->workers[0].host->link.holes[0] = (struct net_hole){ 0, 0 };
+  rn_quic_close_all(world->workers[0].base.q, net_now(world->net), 0);
+  echoes(big + 2, 100000); /* takes each segment that is free */
+  assert_int_equal(stats()->retries, 1);
+  assert_int_equal(o.len, 15000);
+  assert_memory_equal(o.data, big + 1, 15000);
+  forget(&o);
+}
+
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup_slow, teardown_slow)
 
 /* One connection may have 8 of the 16 buffers. */
@@ -343,6 +398,9 @@ int main(void) {
     CASE(bytes_for_a_worker_outlive_their_client),
     CASE(the_request_behind_an_early_answer_is_read_to_its_end),
     CASE(large_items_get_through),
+    CASE(most_packets_of_a_large_call_are_decrypted_in_place),
+    CASE(a_sender_of_pieces_holds_one_long_segment),
+    CASE(a_kept_request_outlives_the_queue_that_it_lies_in),
     cmocka_unit_test_setup_teardown(a_name_in_pieces_is_credited_once, setup_narrow, teardown),
     cmocka_unit_test_setup_teardown(a_request_that_begins_again_is_credited_once, setup_narrow,
                                     teardown),
