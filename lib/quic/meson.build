@@ -41,6 +41,7 @@ quic_sources = files(
   'tls/resume.c',
   'packet/retry.c',
   'room.c',
+  'quirks/runs.c',
   'rx.c',
   'crypto/secret.c',
   'seg.c',

@@ -43,17 +43,25 @@ static inline void order_sent(const struct rn_quic_stream *s, size_t bytes) {
 /* Ends a burst of burst_bytes, whose last packet had bytes of the stream with this ID. */
 void order_turn(struct rn_quic_conn *c, int64_t id, size_t burst_bytes);
 
+static inline bool order_is_small(const struct rn_quic_stream *s) {
+  return s->fin_queued && s->queued_end <= ORDER_LARGE_BYTES;
+}
+
 /* Call when it is the turn of a small message. */
 static inline void order_sends_small(struct rn_quic_conn *c) {
   if (c->ng->cstat.bytes_in_flight >= ORDER_QUEUE_BYTES)
     c->mixed_until_ns = clock_ns(c->q) + ORDER_MIXED_NS;
 }
 
+/* With this many bytes in flight, large messages wait. */
+static inline uint64_t order_window(const struct rn_quic_conn *c) {
+  if (clock_ns(c->q) >= c->mixed_until_ns || c->ng->cstat.min_rtt == UINT64_MAX)
+    return UINT64_MAX;
+  return ORDER_QUEUE_BYTES + (c->ng->cstat.min_rtt + 1) * ORDER_BYTES_PER_NS;
+}
+
 /* Whether s has to wait for an acknowledgement, although the congestion window may have room. */
 static inline bool order_holds_back(const struct rn_quic_stream *s) {
   const struct rn_quic_conn *c = s->conn;
-  const ngtcp2_conn_stat *st = &c->ng->cstat;
-  return st->bytes_in_flight >= ORDER_QUEUE_BYTES && clock_ns(c->q) < c->mixed_until_ns &&
-         (st->bytes_in_flight - ORDER_QUEUE_BYTES) / ORDER_BYTES_PER_NS > st->min_rtt &&
-         order_unsent(s) > ORDER_LARGE_BYTES;
+  return c->ng->cstat.bytes_in_flight >= order_window(c) && order_unsent(s) > ORDER_LARGE_BYTES;
 }

@@ -359,8 +359,9 @@ struct rn_quic {
   bool steady_off; /* tests: all packets are ngtcp2's */
   struct {
     uint64_t small, large, read, in_place;
-  } steady;         /* tests: packets that took each of the short paths */
-  struct expected { /* rn_quic_stream_expect */
+    uint64_t joined, cut, at_gap, at_probe; /* runs.c: records saved, and runs that were split */
+  } steady;                                 /* tests: packets that took each of the short paths */
+  struct expected {                         /* rn_quic_stream_expect */
     int64_t id;
     uint8_t *at;
     size_t room; /* 0: there is no offer */

@@ -63,7 +63,7 @@ struct visit {
   size_t count;       /* datagrams written */
   bool reserved;      /* the sink waits for a commit */
   bool sink_full;     /* the connection stays first in q->dirty */
-  bool streaming;     /* the last datagram had a STREAM frame, so a short path may follow */
+  unsigned burst;     /* attempts to write a datagram */
   size_t brief_bytes; /* the last datagram's length, if it had frames of brief.c; else 0 */
   int64_t sender;     /* ID of the stream whose bytes ended a packet last; -1: none */
 };
@@ -133,7 +133,7 @@ static enum written write_by_ngtcp2(struct rn_quic_conn *c, struct visit *v, uin
       last = is_last(c, s) && n < RN_QUIC_VEC_MAX;
       flags = stream_flags(s, fin, last, begun);
     }
-    if (brief || (fin && s->queued_end <= ORDER_LARGE_BYTES))
+    if (brief || (s != NULL && order_is_small(s)))
       order_sends_small(c);
     ngtcp2_ssize took = -1;
     ngtcp2_ssize wrote =
@@ -150,7 +150,6 @@ static enum written write_by_ngtcp2(struct rn_quic_conn *c, struct visit *v, uin
     }
     if (wrote > 0) {
       send_datagram(c, v, &ps.path, (uint8_t)pi.ecn, (size_t)wrote);
-      v->streaming = took > 0 || begun;
       v->brief_bytes = brief && c->frames != first ? (size_t)wrote : 0;
       v->sender = took > 0 && s != NULL ? s->id : v->sender;
       bool done = rn_list_empty(&c->ready) && c->frames == NULL && !brief_credit_waits(c) &&
@@ -176,26 +175,58 @@ static enum written write_by_ngtcp2(struct rn_quic_conn *c, struct visit *v, uin
   }
 }
 
+/* The kernel takes a burst in one piece, so long bursts save time. But they overflow the queues of
+ * slow paths. The send quantum is what pacing allows in a millisecond, and at most 64 KiB. The
+ * window of BBR is twice what the path holds, so only pacing limits its bursts. But with fewer than
+ * TX_BURST_BBR, it finds too little bandwidth on links that lose packets. */
+static bool may_go_on(const struct rn_quic_conn *c, unsigned burst) {
+  const ngtcp2_conn *ng = c->ng;
+  if (burst < TX_BURST_BBR ||
+      (burst < TX_BURST && (ng == NULL || ng->cc_algo != NGTCP2_CC_ALGO_BBR)))
+    return true;
+  return burst < TX_BURST_MAX && ng != NULL &&
+         ng->tx.pacing.pktlen + ng->dcid.current.max_udp_payload_size <= ng->cstat.send_quantum;
+}
+
+/* Writes as much of the run as the burst and the sink allow. The caller counts one packet for
+ * WROTE_PACKET, and the others are counted here. */
+static enum written write_run(struct rn_quic_conn *c, struct visit *v, struct steady_run *run,
+                              uint8_t *buf, size_t cap) {
+  for (; buf != NULL; buf = reserve(v, cap)) {
+    const int err = steady_run_write(run, buf);
+    if (err != 0)
+      return write_nothing(c, v, err);
+    commit(v, &c->path, run->ecn, run->shape.bytes);
+    count_tx(c->q, run->shape.bytes);
+    if (run->count == run->most || !may_go_on(c, v->burst + 1))
+      break;
+    v->burst++;
+    v->count++;
+  }
+  const int err = steady_run_end(run);
+  if (err == 0)
+    return buf != NULL ? WROTE_PACKET : SINK_FULL;
+  v->count += buf != NULL;
+  conn_fail(c, err);
+  return CONN_ENDED;
+}
+
 static enum written write_datagram(struct rn_quic_conn *c, struct visit *v) {
   struct rn_quic *q = c->q;
   const bool wary = c->ng->cstat.pto_count > 0 || clock_ns(q) < c->mtu.wary_ns;
   const size_t cap = wary ? mtu_wary(c) : q->cfg.max_udp_payload;
   if (c->frames == NULL && rn_list_empty(&c->ready) && steady_write_nothing(c))
     return WROTE_NOTHING;
-  uint8_t *buf = reserve(v, cap), ecn = 0;
+  uint8_t *buf = reserve(v, cap);
   if (buf == NULL)
     return SINK_FULL;
-  struct rn_quic_stream *s = v->streaming ? next_ready(c) : NULL;
-  const ngtcp2_ssize wrote =
-      s != NULL && c->frames == NULL ? steady_write_stream(s, buf, cap, &ecn) : 0;
-  if (wrote == 0)
+  struct rn_quic_stream *s = c->frames == NULL ? next_ready(c) : NULL;
+  struct steady_run run;
+  if (s == NULL || c->frames != NULL || !steady_run_begin(&run, s, buf, cap))
     return write_by_ngtcp2(c, v, buf, cap);
-  if (wrote < 0)
-    return write_nothing(c, v, wrote);
-  commit(v, &c->path, ecn, (size_t)wrote);
-  count_tx(q, (size_t)wrote);
   v->sender = s->id;
-  return WROTE_PACKET;
+  v->brief_bytes = 0;
+  return write_run(c, v, &run, buf, cap);
 }
 
 /* Sends the CONNECTION_CLOSE of a connection that has ended. */
@@ -212,19 +243,6 @@ static enum written write_close_pkt(struct rn_quic_conn *c, struct visit *v) {
   return WROTE_LAST;
 }
 
-/* The kernel takes a burst in one piece, so long bursts save time. But they overflow the queues of
- * slow paths. The send quantum is what pacing allows in a millisecond, and at most 64 KiB. The
- * window of BBR is twice what the path holds, so only pacing limits its bursts. But with fewer than
- * TX_BURST_BBR, it finds too little bandwidth on links that lose packets. */
-static bool may_go_on(const struct rn_quic_conn *c, unsigned burst) {
-  const ngtcp2_conn *ng = c->ng;
-  if (burst < TX_BURST_BBR ||
-      (burst < TX_BURST && (ng == NULL || ng->cc_algo != NGTCP2_CC_ALGO_BBR)))
-    return true;
-  return burst < TX_BURST_MAX && ng != NULL &&
-         ng->tx.pacing.pktlen + ng->dcid.current.max_udp_payload_size <= ng->cstat.send_quantum;
-}
-
 static void visit_conn(struct rn_quic_conn *c, void *arg) {
   struct visit *v = arg;
   if (c->packed != NULL && !conn_unpack(c)) {
@@ -237,7 +255,7 @@ static void visit_conn(struct rn_quic_conn *c, void *arg) {
   if (c->ng != NULL)
     brief_probe(c);
   enum written w = WROTE_NOTHING;
-  for (unsigned burst = 0; may_go_on(c, burst); burst++) {
+  for (; may_go_on(c, v->burst); v->burst++) {
     w = c->ng != NULL ? write_datagram(c, v) : write_close_pkt(c, v);
     if (w == WROTE_PACKET || w == WROTE_LAST || w == WROTE_ALL)
       v->count++;

@@ -38,6 +38,9 @@ struct net_link {
   double corrupt; /* some bits flipped, the end cut off, or bytes added: each as likely */
   double late;    /* held back by late_ns */
   uint64_t late_ns;
+  double congested, bleached; /* net.c changes an ECN mark to CE, or removes it */
+  uint32_t
+      ring; /* net.c: the sink is full after this many datagrams, until the next call; 0: never */
   struct net_hole holes[4];
   const uint8_t *loss_bits; /* exact: bit i set loses datagram i */
   uint64_t loss_bits_count;

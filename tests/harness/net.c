@@ -36,6 +36,7 @@ struct net {
   struct transcript *log;
   char replay[256];
   bool unchecked;
+  uint32_t in_ring; /* datagrams of this call of rn_quic_tx */
 };
 
 struct net *net_new(uint64_t seed) {
@@ -176,9 +177,21 @@ static void fly(struct net *n, struct flying *f) {
   push(n, f, fate.at_ns);
 }
 
+static bool ring_is_full(const struct net *n) {
+  return n->sender->link.ring != 0 && n->in_ring == n->sender->link.ring;
+}
+
+/* The ECN bits with which a datagram arrives. */
+static uint8_t ecn_after(struct net *n, const struct net_link *l, uint8_t ecn) {
+  if (ecn == 0 || l->congested + l->bleached == 0)
+    return ecn;
+  const double draw = (double)(rn_rng_next(&n->rng) >> 11) * 0x1p-53;
+  return draw < l->congested ? 3 : draw < l->congested + l->bleached ? 0 : ecn;
+}
+
 static uint8_t *sink_reserve(void *ctx, size_t cap) {
   struct net *n = ctx;
-  if (cap > NET_DGRAM_MAX)
+  if (cap > NET_DGRAM_MAX || ring_is_full(n))
     return NULL;
   n->open = malloc(sizeof(*n->open));
   return n->open->bytes;
@@ -205,7 +218,8 @@ static void sink_commit(void *ctx, const struct rn_path *path, uint8_t ecn, size
     f->path.local.port = f->to->own_port;
   }
   f->len = (uint32_t)len;
-  f->ecn = ecn;
+  f->ecn = ecn_after(n, &from->link, ecn);
+  n->in_ring++;
   fly(n, f);
 }
 
@@ -233,8 +247,12 @@ static void send_all(struct net *n) {
   for (uint32_t i = 0; i < n->host_count; i++) {
     n->at_work = n->sender = &n->hosts[i];
     n->acted[i] |= rn_quic_tx_pending(n->sender->q);
-    if (n->sender->still_until_ns <= n->now_ns)
+    if (n->sender->still_until_ns > n->now_ns)
+      continue;
+    do {
+      n->in_ring = 0;
       rn_quic_tx(n->sender->q, n->now_ns, &sink);
+    } while (ring_is_full(n));
   }
   n->at_work = NULL;
 }

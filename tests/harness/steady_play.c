@@ -211,6 +211,15 @@ static void move(struct play *p, uint8_t a) {
   p->counts.moves++;
 }
 
+/* A call begins, and all that one side sends is lost for a while. Only probes can end that. */
+static void black_out(struct play *p, struct net_link *link, uint8_t a, uint8_t b) {
+  const double usual = link->loss;
+  start_call(new_exchange(p, b, (size_t)a * 200));
+  link->loss = 1;
+  net_run(p->net, net_now(p->net) + b / 4u * MS, NULL, NULL);
+  link->loss = usual;
+}
+
 static void take_step(struct play *p, enum step kind, uint8_t a, uint8_t b) {
   static const uint32_t mtus[] = { 1200, 1252, 1400, 1452, 4000, 0 };
   struct rpc_peer *one = &p->peers[b % SIDES];
@@ -237,6 +246,8 @@ static void take_step(struct play *p, enum step kind, uint8_t a, uint8_t b) {
     overdraw(p, one->base.conn, a % 2 == 0);
   } else if (kind == FORGE) {
     forge(p, a, b);
+  } else if (b >= 160) {
+    black_out(p, &one->host->link, a, b);
   } else {
     net_run(p->net, net_now(p->net) + a * MS, NULL, NULL);
   }
@@ -251,7 +262,12 @@ static struct net_link link_of(uint8_t troubles) {
                             .duplicate = (troubles & 4) != 0 ? 0.03 : 0,
                             .late = (troubles & 8) != 0 ? 0.02 : 0,
                             .late_ns = 3 * MS,
-                            .corrupt = (troubles & 16) != 0 ? 0.005 : 0 };
+                            .corrupt = (troubles & 16) != 0 ? 0.005 : 0,
+                            .rate_bytes_s = troubles >> 5 == 1 ? 100000000 : 0,
+                            .queue_ns = 2 * MS,
+                            .congested = troubles >> 5 == 2 ? 0.005 : 0,
+                            .bleached = troubles >> 5 == 3 ? 0.005 : 0,
+                            .ring = troubles >> 5 == 4 ? 13 : 0 };
 }
 
 static bool is_confirmed(void *arg) {
@@ -282,6 +298,8 @@ static void begin(struct play *p, const uint8_t head[STEADY_PLAY_HEAD_BYTES], bo
     cfg->conn_window = windows[head[2] % 4];
     cfg->stream_window = windows[head[2] / 4 % 4];
     cfg->max_udp_payload = payloads[head[3] % 4];
+    if (head[2] >= 128) /* so that writers wait for acknowledgements */
+      cfg->send_bytes = 32768;
     cfg->pmtud = true;
     cfg->keep_alive_ns = side == CLIENT ? 100 * MS : 0; /* so that a server learns a new address */
     peer->hides_pieces = true;
@@ -296,6 +314,28 @@ static void begin(struct play *p, const uint8_t head[STEADY_PLAY_HEAD_BYTES], bo
     net_run(p->net, net_now(p->net) + 10000 * MS, is_confirmed, p);
 }
 
+/* Adds the state of loss recovery to the transcript, where a fault shows sooner than on the wire.
+ * The records up to the largest acknowledged number are those of single packets in both runs. */
+static void note_recovery(struct play *p, const struct rpc_peer *peer) {
+  const struct rn_quic_conn *c = peer->base.conn;
+  if (c == NULL || c->ng == NULL)
+    return;
+  const ngtcp2_conn *ng = c->ng;
+  const ngtcp2_conn_stat *st = &ng->cstat;
+  const ngtcp2_rtb *sent = &ng->pktns.rtb;
+  net_event(p->net, peer->host, "window", (int64_t)st->cwnd, st->bytes_in_flight);
+  net_event(p->net, peer->host, "samples", (int64_t)st->smoothed_rtt, st->delivery_rate_sec);
+  net_event(p->net, peer->host, "sent", (int64_t)st->pkt_sent, st->bytes_sent);
+  net_event(p->net, peer->host, "ecn", ng->tx.ecn.state, ng->pktns.tx.ecn.ect0);
+  net_event(p->net, peer->host, "mtu", c->mtu.losses, st->max_tx_udp_payload_size);
+  ngtcp2_ksl_it it = ngtcp2_ksl_lower_bound(&sent->ents, &sent->largest_acked_tx_pkt_num);
+  for (; !ngtcp2_ksl_it_end(&it); ngtcp2_ksl_it_next(&it)) {
+    const ngtcp2_rtb_entry *e = ngtcp2_ksl_it_get(&it);
+    net_event(p->net, peer->host, "missing", e->hd.pkt_num, e->pktlen << 16 | e->flags);
+    net_event(p->net, peer->host, "flight", e->rst.pkt_id, e->rst.tx_in_flight);
+  }
+}
+
 /* Returns the digest of the transcript. */
 static uint64_t run(struct play *p, const uint8_t *script, size_t len, bool may_forge,
                     bool short_paths) {
@@ -307,6 +347,8 @@ static uint64_t run(struct play *p, const uint8_t *script, size_t len, bool may_
     const enum step kind = (enum step)(step[0] % STEP_KINDS);
     take_step(p, kind == FORGE && !may_forge ? PAUSE : kind, step[1], step[2]);
     net_run(p->net, net_now(p->net) + step[0] / STEP_KINDS * MS / 4, NULL, NULL);
+    note_recovery(p, &p->peers[CLIENT]);
+    note_recovery(p, &p->peers[SERVER]);
   }
   const uint64_t patience_ns = (p->counts.forgeries > 0 ? 2 : PATIENCE_S) * MS * 1000;
   if (!net_run(p->net, net_now(p->net) + patience_ns, is_over, p))
@@ -319,6 +361,10 @@ static uint64_t run(struct play *p, const uint8_t *script, size_t len, bool may_
     p->counts.large += p->peers[side].base.q->steady.large;
     p->counts.read += p->peers[side].base.q->steady.read;
     p->counts.in_place += p->peers[side].base.q->steady.in_place;
+    p->counts.joined += p->peers[side].base.q->steady.joined;
+    p->counts.cut += p->peers[side].base.q->steady.cut;
+    p->counts.at_gap += p->peers[side].base.q->steady.at_gap;
+    p->counts.at_probe += p->peers[side].base.q->steady.at_probe;
     rpc_peer_stop(&p->peers[side]);
   }
   p->wrong = p->counts.forgeries > 0 ? NULL : wrong;
@@ -332,6 +378,10 @@ static void add(struct steady_counts *sums, const struct steady_counts *one) {
   sums->large += one->large;
   sums->in_place += one->in_place;
   sums->read += one->read;
+  sums->joined += one->joined;
+  sums->cut += one->cut;
+  sums->at_gap += one->at_gap;
+  sums->at_probe += one->at_probe;
   sums->answers += one->answers;
   sums->cancelled += one->cancelled;
   sums->key_updates += one->key_updates;

@@ -4,7 +4,7 @@
  * Any bytes are a script. The first six choose the congestion controller, the windows, the size of
  * datagrams and the network. Each further three are one step: a call, a series of small calls, a
  * stream, a cancellation, a key update or a key that wears out, a change of address, a new path
- * MTU, a change in the frames of one packet, a sender that ignores flow control, or a pause. */
+ * MTU, a change in the frames of one packet, a sender that ignores flow control, a blackout, or a pause. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -17,8 +17,11 @@
 /* Sums over plays, of the runs with the short paths. */
 struct steady_counts {
   uint64_t datagrams;
-  uint64_t small, large;   /* written by a short path, by the kind of their messages */
-  uint64_t read, in_place; /* read by one; of these, decrypted to where their bytes belong */
+  uint64_t small, large;     /* written by a short path, by the kind of their messages */
+  uint64_t read, in_place;   /* read by one; of these, decrypted to where their bytes belong */
+  uint64_t joined;           /* packets that share the record of the one before them */
+  uint64_t cut;              /* runs inside which a range of an ACK ended */
+  uint64_t at_gap, at_probe; /* runs that became single packets, by the reason */
   uint64_t answers, cancelled, key_updates, moves, mtu_changes, forgeries;
 };
 

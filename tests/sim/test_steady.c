@@ -36,10 +36,14 @@ static bool play_all(const char *name, bool forge, const struct seeds *seeds) {
          " moves, %" PRIu64 " changes of MTU, %" PRIu64 " forgeries\n",
          name, n.datagrams, n.small, n.large, n.read, n.in_place, n.answers, n.cancelled,
          n.key_updates, n.moves, n.mtu_changes, n.forgeries);
+  printf("%s: %" PRIu64 " packets joined a run; ACKs cut %" PRIu64 " runs; %" PRIu64
+         " fell apart at a gap, and %" PRIu64 " for a probe\n",
+         name, n.joined, n.cut, n.at_gap, n.at_probe);
   const bool few_seeds = seeds->to - seeds->from < 10;
   const bool used = n.small > n.datagrams / 100 && n.large > n.datagrams / 10 &&
                     n.read > n.datagrams / 5 && n.in_place > n.datagrams / 50 && n.cancelled > 0 &&
-                    n.key_updates > 0 && n.moves > 0 && (n.forgeries > 0) == forge;
+                    n.key_updates > 0 && n.moves > 0 && (n.forgeries > 0) == forge &&
+                    n.joined > n.large / 5 && n.cut > 0 && n.at_gap > 0 && n.at_probe > 0;
   if (!used && !few_seeds)
     fprintf(stderr, "not ok %s: the scripts hardly reach the short paths\n", name);
   return used || few_seeds;

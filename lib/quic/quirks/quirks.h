@@ -14,6 +14,9 @@
  *   steady.c, steady_rx.c, steady_tx.c
  *       ngtcp2 checks keys, paths, timers and its queues of frames for each packet. We write and
  *       read the usual packets, with private headers. Ends with such short paths in ngtcp2.
+ *   runs.c
+ *       ngtcp2 keeps a record, a frame and a node of a tree for each sent packet. We keep one of
+ *       each for a run of packets, and split it when needed. Ends with such records in ngtcp2.
  *   prefetch.c
  *       A small call touches a hundred cache lines of ngtcp2's state. We prefetch them, with
  *       private headers. Ends with a function that does so.

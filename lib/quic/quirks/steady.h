@@ -19,6 +19,8 @@
 #include "quic/quic_priv.h"
 
 #include "ngtcp2_conn.h"
+#include "ngtcp2_frame_chain.h"
+#include "ngtcp2_vec.h"
 
 #define STEADY_SAMPLE_AFTER 4u /* bytes from the packet number to the sample, RFC 9001 5.4.2 */
 
@@ -58,12 +60,38 @@ size_t steady_read(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n, i
 
 /* ---- steady_tx.c ----
  *
- * The packets are for c->path. The two functions that write one to buf[0..cap) return its length
- * and set *ecn; 0: ngtcp2 has to write the next packet; else an error of ngtcp2. */
+ * The packets are for c->path. */
 
-/* Writes a packet that the next bytes of s fill. Call it only if the last packet of the connection
- * was written at this instant, and had a STREAM frame. */
-ngtcp2_ssize steady_write_stream(struct rn_quic_stream *s, uint8_t *buf, size_t cap, uint8_t *ecn);
+#define STEADY_PIECES_MAX 4u /* segments in one run: what a frame from ngtcp2's pool holds */
+
+/* What the packets of a run have in common. */
+struct steady_shape {
+  size_t number_bytes;
+  size_t head_bytes; /* with the packet number */
+  size_t bytes;      /* with the tag */
+  uint8_t flags;     /* NGTCP2_PKT_FLAG_* */
+};
+
+/* Packets that the next bytes of one stream fill. They share one decision, and one record. */
+struct steady_run {
+  struct steady_shape shape;
+  uint8_t ecn;
+  size_t count, most; /* packets that are written, and that may be */
+  /* private */
+  struct rn_quic_stream *s;
+  ngtcp2_strm *strm;
+  size_t ack_bytes; /* of an ACK frame; a packet that has one is a run by itself */
+  size_t len;       /* of the stream's bytes in each packet */
+  ngtcp2_stream frame;
+  ngtcp2_vec pieces[STEADY_PIECES_MAX];
+};
+
+/* Plans a run whose first packet goes to buf[0..cap). False: ngtcp2 has to write the next packet.
+ * Otherwise write 1 to run->most packets and end the run, before any other use of the connection.
+ * Those two functions return 0, or an error of ngtcp2 that ends the connection. */
+bool steady_run_begin(struct steady_run *run, struct rn_quic_stream *s, uint8_t *buf, size_t cap);
+int steady_run_write(struct steady_run *run, uint8_t *buf);
+int steady_run_end(struct steady_run *run);
 
 /* Frames of brief.c for one packet. */
 struct steady_frames {
@@ -72,6 +100,9 @@ struct steady_frames {
   uint64_t flight; /* for brief_acked and brief_lost */
   bool padded;     /* the packet is filled up */
 };
+
+/* Writes a packet to buf[0..cap), returns its length and sets *ecn. 0: ngtcp2 has to write the next
+ * packet; else an error of ngtcp2. */
 ngtcp2_ssize steady_write_frames(struct rn_quic_conn *c, const struct steady_frames *f,
                                  uint8_t *buf, size_t cap, uint8_t *ecn);
 

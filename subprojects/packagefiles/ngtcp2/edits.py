@@ -145,6 +145,9 @@ FIXES = [
     ),
 ]  # fmt: skip
 
+# The number of packets that the record `ent` stands for: lib/quic/quirks/runs.h.
+RUN_PACKETS = "(1u + (ent->flags >> 10))"
+
 # Our own settings and hooks. Upstream would need a new interface for each.
 HOOKS = [
     Edit(
@@ -229,10 +232,10 @@ HOOKS = [
     ),
     Edit(
         "ngtcp2_rtb.c", "process_acked_pkt", r"for \(frc = ent->frc; frc; frc = frc->next\)",
-        """extern void mtu_acked(ngtcp2_conn *, size_t) __attribute__((weak));
-  if (ent->pktlen > 1000 && mtu_acked) {
-    mtu_acked(conn, ent->pktlen);
-  }
+        f"""extern void mtu_acked(ngtcp2_conn *, size_t) __attribute__((weak));
+  if (ent->pktlen > 1000 && mtu_acked) {{
+    mtu_acked(conn, ent->pktlen / {RUN_PACKETS});
+  }}
 
   for (frc = ent->frc; frc; frc = frc->next)""",
         why="When a path's MTU fell, long packets were lost for ever. When it rose, nothing noticed.",
@@ -256,6 +259,48 @@ HOOKS = [
             upstream="A function that reads a burst of datagrams from one path.",
         )
         for function in ("conn_recv_ack", "conn_recv_stream", "pktns_commit_recv_pkt_num", "assign_recved_ack_delay_unscaled")
+    ),
+    # The next edits are for lib/quic/quirks/runs.c, whose functions are weak symbols too.
+    Edit(
+        "ngtcp2_rtb.c", "ngtcp2_rtb_recv_ack", r"if \(rtb->largest_acked_tx_pkt_num < largest_ack\) \{",
+        """if (rtb->largest_acked_tx_pkt_num < largest_ack) {
+    extern int runs_before_ack(ngtcp2_conn *, ngtcp2_rtb *, const ngtcp2_ack *) __attribute__((weak));
+    rv = runs_before_ack ? runs_before_ack(conn, rtb, fr) : 0;
+    if (rv != 0) {
+      return rv;
+    }
+""",
+        why="A record for each sent packet took a tenth of the time for large messages. So one record"
+        " stands for a run of packets. It is split if an ACK covers only some of them, or passes them by.",
+        upstream="Records for runs of packets.",
+    ),
+    Edit(
+        "ngtcp2_rtb.c", "ngtcp2_rtb_reclaim_on_pto", r"it = ngtcp2_ksl_end\(&rtb->ents\);",
+        """extern int runs_before_probe(ngtcp2_conn *, ngtcp2_rtb *) __attribute__((weak));
+  const int rv = runs_before_probe ? runs_before_probe(conn, rtb) : 0;
+  if (rv != 0) {
+    return rv;
+  }
+
+  it = ngtcp2_ksl_end(&rtb->ents);""",
+        why="The same: a probe repeats one packet.",
+        upstream="The same.",
+    ),
+    Edit(
+        "ngtcp2_rtb.c", "ngtcp2_rtb_recv_ack", r"\+\+ecn_acked;", f"ecn_acked += {RUN_PACKETS};",
+        why="The same: the peer counts the ECN mark of each packet.",
+        upstream="The same.",
+    ),
+    Edit(
+        "ngtcp2_rtb.c", "process_acked_pkt", r"rv = conn->callbacks\.acked_stream_data_offset\(",
+        f"""extern void runs_acked(const ngtcp2_rtb_entry *, const ngtcp2_strm *) __attribute__((weak));
+        if ({RUN_PACKETS} > 1) {{
+          runs_acked(ent, strm);
+        }}
+
+        rv = conn->callbacks.acked_stream_data_offset(""",
+        why="The same: a writer may wait for a packet in the middle of a run.",
+        upstream="The same.",
     ),
     # The next edits are for lib/quic/quirks/brief.c, which handles the frames of small calls. Its
     # functions are weak symbols, because some programs link ngtcp2 without brief.c.

@@ -4,6 +4,7 @@
 
 #include "quic/crypto/aead.h"
 #include "quic/quic_priv.h"
+#include "quic/quirks/runs.h"
 
 #include "endpoint_world.h"
 #include "ngtcp2_conn.h"
@@ -208,6 +209,57 @@ static void cubic_grows_as_fast_with_few_acks(void **state) {
   assert_in_range(window_after_a_loss(16), 3980, 4030);
 }
 
+/* ---- one record for a run of packets ---- */
+
+/* The client sends 100 KB in a few runs, of which nothing arrives. */
+static ngtcp2_conn *send_runs(struct world *w) {
+  static uint8_t bytes[100000];
+  call(w, bytes, 5000);
+  run_ms(w, 1000, NULL);
+  struct rn_quic_stream *s = open_stream(w);
+  ngtcp2_conn *ng = w->client.conn->ng;
+  ng->cstat.cwnd = 2 * sizeof(bytes);
+  ng->cstat.pacing_interval_m = 1;
+  w->client_host->link.loss = 1;
+  assert_int_equal(rn_quic_stream_write_ref(s, bytes, sizeof(bytes), true, NULL, NULL),
+                   RN_OK);
+  run_ms(w, 10, NULL);
+  assert_true(ng->cstat.bytes_in_flight > sizeof(bytes));
+  assert_in_range(ng->pktns.rtb.ents.n, 1, 16);
+  return ng;
+}
+
+static void split_that_finds_no_memory_loses_no_packet(void **state) {
+  struct world *w = *state;
+  ngtcp2_conn *ng = send_runs(w);
+  unsigned int failures = 0;
+  rn_quic_fail_every(w->client.q, RN_QUIC_POOL_HEAP, 2);
+  while (runs_before_probe(ng, &ng->pktns.rtb) == NGTCP2_ERR_NOMEM)
+    failures++;
+  rn_quic_fail_every(w->client.q, RN_QUIC_POOL_HEAP, 0);
+  assert_true(failures > 20);
+  w->client_host->link.loss = 0;
+  run_ms(w, 2000, NULL);
+  assert_int_equal(w->client.bytes, 105000);
+  assert_int_equal(ng->cstat.bytes_in_flight, 0);
+  assert_int_equal(ng->pktns.rtb.num_ack_eliciting, 0);
+}
+
+static void run_of_short_packets_does_not_show_that_long_ones_arrive(void **state) {
+  struct world *w = *state;
+  ngtcp2_conn *ng = send_runs(w);
+  const uint64_t now_ns = net_now(w->net);
+  const ngtcp2_ack ack = { .type = NGTCP2_FRAME_ACK,
+                           .largest_ack = ng->pktns.tx.last_pkt_num,
+                           .first_ack_range = 20 };
+  ng->local.settings.no_pmtud = 1; /* so that further losses do not count */
+  w->client.conn->mtu.lost_bytes = 2000;
+  w->client.conn->mtu.losses = 3;
+  assert_true(
+      ngtcp2_rtb_recv_ack(&ng->pktns.rtb, &ack, &ng->cstat, ng, &ng->pktns, now_ns, now_ns) > 0);
+  assert_int_equal(w->client.conn->mtu.losses, 3);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     PREPARED(final_size_beyond_a_stopped_streams_credit_ends_no_connection),
@@ -216,6 +268,8 @@ int main(void) {
     PREPARED(stream_that_is_reset_before_our_finished_ends),
     cmocka_unit_test(each_stream_id_can_be_opened_once_in_any_order),
     cmocka_unit_test(cubic_grows_as_fast_with_few_acks),
+    CONNECTED(split_that_finds_no_memory_loses_no_packet),
+    CONNECTED(run_of_short_packets_does_not_show_that_long_ones_arrive),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
