@@ -11,6 +11,7 @@
 #include "util/err.h"
 
 #define BLOCK_CALLS 32u
+#define LONG_BYTES  4096u /* of params: beside their copy, the lock costs nothing */
 
 struct rn_call_block {
   struct rn_call_block *next;
@@ -259,7 +260,9 @@ static bool add_block(struct rn_link *l) {
 
 struct rpcnet_call *rn_call_new(struct rn_link *l, struct rn_lcore *lc,
                                 const struct rn_attach_head *head) {
-  if (l->spare == NULL)
+  /* A long call takes over the heap of the last ones. If a block of them were freed at once, malloc
+   * would return their pages to the kernel, and each call would fault them in again. */
+  if (l->spare == NULL || head->total >= LONG_BYTES)
     rn_link_collect(l);
   if (l->spare == NULL && !add_block(l))
     return NULL;

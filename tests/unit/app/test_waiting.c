@@ -361,3 +361,14 @@ TEST_WITH(runs_no_call_that_the_node_has_taken_back, begin_case, teardown) {
   assert_int_equal(begun, 1);
   rpcnet_call_reply(held[0], "", 0);
 }
+
+TEST_WITH(a_long_call_frees_those_that_have_finished, begin_case, teardown) {
+  assert_int_equal(rpcnet_app_unary(fix->app, "hold", hold), RPCNET_OK);
+  node_call(fix->node, 0, 1, "hold", long_answer, 140000);
+  turn();
+  rpcnet_call_reply(held[0], "", 0);
+  node_call(fix->node, 1, 2, "hold", long_answer, 140000);
+  turn();
+  assert_string_equal(rpcnet_call_method(held[0]), ""); /* it has a name until it is freed */
+  rpcnet_call_reply(held[1], "", 0);
+}
