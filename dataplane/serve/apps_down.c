@@ -8,6 +8,8 @@
 #define SLOW_JOB_NS    UINT64_C(5000000)
 /* Slots that new calls leave free: a handler that blocks looks for its CANCEL in the ring. */
 #define SPARE_SLOTS 128u
+/* Half of the ring, so that the lcore can write the next request while a handler reads one. */
+#define LENT_PIECES 4u
 
 static inline int push_parts(struct apps *a, struct attached *app, enum rn_attach_down type,
                              const struct rn_ring_part *parts, uint32_t count) {
@@ -46,12 +48,12 @@ static bool may_come_back(const struct attached *app, const struct app_call *c) 
 
 /* Keeps params that have to outlive the handler: they do not fit into one message, or may have to
  * be sent again. */
-static int keep_params(const struct attached *app, struct app_call *c, size_t room) {
+static int keep_params(const struct attached *app, struct app_call *c, bool is_whole) {
   const bool repeats = c->stays_kept =
       (c->method->idempotent & app_bit(app)) != 0 || may_come_back(app, c);
-  if (!repeats && c->params_bytes <= room)
+  if (!repeats && is_whole)
     return RN_OK;
-  return apps_call_keep(c) == RN_OK || c->params_bytes <= room ? RN_OK : RN_ERR_LIMIT;
+  return apps_call_keep(c) == RN_OK || is_whole ? RN_OK : RN_ERR_LIMIT;
 }
 
 /* Call when all params were sent. Drops them, unless the call may go to another attachment. */
@@ -61,6 +63,17 @@ static void drop_params(struct app_call *c) {
   c->is_kept = false;
   if (c->params != c->small)
     rn_call_drop_params(c->rpc);
+}
+
+/* Whether a call of more than a piece goes in one message. Its handler then reads the params in the
+ * ring, where the library would have to gather pieces on its heap.
+ *
+ * The call waits for that much room only directly behind another such call. Shorter messages could
+ * otherwise take the room again and again. */
+static __attribute__((noinline)) bool is_lent(const struct attached *app, size_t bytes) {
+  return bytes <= (size_t)LENT_PIECES * app->piece &&
+         (app->last_lent == app->sent ||
+          rn_ring_has_bytes(&app->down, sizeof(struct rn_attach_head) + bytes));
 }
 
 /* The fixed part of a call's first message. */
@@ -76,8 +89,10 @@ static inline __attribute__((always_inline)) int say_opening(struct apps *a, str
                                                              uint32_t count, size_t bytes) {
   const enum rn_attach_down plain = c->is_stream ? RN_DOWN_OPEN : RN_DOWN_CALL;
   const enum rn_attach_down with = c->is_stream ? RN_DOWN_OPEN_WITH : RN_DOWN_CALL_WITH;
-  const size_t room = app->piece - bytes, first = c->params_bytes < room ? c->params_bytes : room;
-  if (keep_params(app, c, room) != RN_OK)
+  const size_t room = app->piece - bytes;
+  const bool is_whole = c->params_bytes <= room || is_lent(app, bytes + c->params_bytes);
+  const size_t first = is_whole ? c->params_bytes : room;
+  if (keep_params(app, c, is_whole) != RN_OK)
     return RN_ERR_LIMIT;
   c->is_returnable =
       (c->entry.no_queue || (c->stays_kept && c->is_kept && !rn_call_may_turn_back(c->rpc))) &&
@@ -89,9 +104,12 @@ static inline __attribute__((always_inline)) int say_opening(struct apps *a, str
                                      .method = c->method->numbers[app->idx] };
   parts[count] = (struct rn_ring_part){ c->params, (uint32_t)first };
   const int err = push_parts(a, app, bytes > 0 ? with : plain, parts, count + 1);
-  if (err == RN_OK)
-    c->sent = first;
-  return err;
+  if (err != RN_OK)
+    return err;
+  c->sent = first;
+  if (first > room)
+    app->last_lent = app->sent;
+  return RN_OK;
 }
 
 static __attribute__((noinline)) int say_with_context(struct apps *a, struct attached *app,

@@ -119,6 +119,7 @@ struct attached {
   uint32_t abandoned;      /* calls, at the last count */
   uint32_t lost;           /* calls that got an error because it ended */
   uint64_t sent;           /* messages sent to it */
+  uint64_t last_lent;      /* `sent` after the last call that was longer than a piece */
   uint64_t read;           /* messages that it had read at the last check */
   uint64_t gathered;       /* bytes of answers that are coming in pieces */
   uint64_t offered;        /* bytes of answers that wait in the application */

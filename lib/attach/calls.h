@@ -53,7 +53,8 @@
  *
  * The application ends each call, exactly once. If the bytes are longer than a piece
  * (rn_attach_piece), they come in several messages. The first one says how long the whole is, and
- * MORE messages have the rest in order. Messages of other calls may lie in between.
+ * MORE messages have the rest in order. Messages of other calls may lie in between. Only a CALL may
+ * be longer than a piece, up to half of the ring. The libraries of all versions take that.
  *
  * Messages of the two directions can cross. After CANCEL no message of that call comes down, not
  * even MORE. Messages that the application sent before it read the CANCEL are still valid. The

@@ -5,8 +5,8 @@
 /* ---- unary ---- */
 
 static void calls_of_every_size_come_back(void **state) {
-  static const size_t lengths[] = { 0,    1,     100,   144,    145,     1000,
-                                    5000, 32744, 32745, 300000, 1000000, 7000000 };
+  static const size_t lengths[] = { 0,     1,     100,    144,    145,    1000,    5000,
+                                    32744, 32745, 130976, 130977, 300000, 1000000, 7000000 };
   (void)state;
   attach_app(0);
   for (size_t i = 0; i < sizeof(lengths) / sizeof(lengths[0]); i++)

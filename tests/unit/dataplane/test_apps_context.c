@@ -44,7 +44,7 @@ static void hear_answer(void *user, struct rn_rpc_client_call *c, const struct r
 }
 
 static void ask_with(const char *method, uint64_t ms, size_t len) {
-  static uint8_t params[100000];
+  static uint8_t params[140000];
   const struct rn_context x = { .has = RN_HAS(TIME_LEFT) | RN_HAS(METADATA),
                                 .time_left_ns = ms * MS,
                                 .fields = { (const uint8_t *)"\x05\x03\x01kv", 5 } };
@@ -64,7 +64,7 @@ static size_t expect_call(void) {
   const uint8_t *p;
   assert_int_equal(rn_ring_look(&app->down, &msg, &p), RN_OK);
   assert_int_equal(msg.type, RN_DOWN_CALL_WITH);
-  assert_true(msg.len - sizeof(call) <= app->piece);
+  assert_true(msg.len <= size.ring.bytes_cap / 2);
   memcpy(&call, p, sizeof(call));
   memcpy(&x, p + sizeof(call), sizeof(x));
   assert_true(x.caller.port == 4001 && x.names_bytes == 0 && x.trace_state_bytes == 0);
@@ -82,7 +82,7 @@ static void say(uint16_t type, uint64_t value, const void *bytes, uint32_t len) 
 
 TEST_WITH(code_details_and_metadata_reach_the_caller, begin_with_blocks, stop) {
   attach_deaf(0);
-  ask_with("app.echo", 500, 100000);
+  ask_with("app.echo", 500, 140000);
   assert_in_range(expect_call(), 30000, app->piece);
   assert_in_range(call.value - net_now(w->net), 390 * MS, 500 * MS);
   say(RN_UP_METADATA, 0, "\x05\x02\x01x\x05\x02\x01y", 8);
@@ -200,4 +200,69 @@ TEST_WITH(bad_metadata_or_details_end_the_attachment, begin_with_blocks, stop) {
     assert_true(heard.done == 1 && heard.code == RPCNET_CODE_UNAVAILABLE && !heard.not_run);
     unmap(0);
   }
+}
+
+/* ---- requests that the handler reads in the ring ---- */
+
+#define LENT_BYTES 100000u /* the ring holds two of them */
+
+TEST_WITH(long_requests_wait_for_room_to_come_whole, begin_with_blocks, stop) {
+  topo.config.apps.stall_ns = 0;
+  attach_deaf(0);
+  for (uint32_t i = 0; i < 4; i++)
+    ask_with("app.echo", 1500, LENT_BYTES);
+  for (uint32_t i = 0; i < 4; i++) {
+    assert_int_equal(expect_call(), LENT_BYTES);
+    turns(1);
+  }
+  assert_true(rn_rpc_server_stats(w->rpc_server)->body_bytes < LENT_BYTES); /* only contexts */
+}
+
+TEST_WITH(other_messages_cannot_keep_a_long_request_out, begin_with_blocks, stop) {
+  topo.config.apps.stall_ns = 0;
+  attach_deaf(0);
+  ask_with("app.echo", 350, LENT_BYTES); /* its CANCEL overtakes the third call */
+  ask_with("app.echo", 1500, LENT_BYTES);
+  ask_with("app.echo", 1500, LENT_BYTES);
+  assert_int_equal(stats().in_flight, 2);
+  turns(100);
+  assert_int_equal(stats().in_flight, 3);
+}
+
+/* The application writes over every request and answer in its rings. */
+static void overwrite_payloads(void) {
+  memset((uint8_t *)app->down.bytes, 0xee, size.ring.bytes_cap);
+  memset(app->up.bytes, 0xee, size.ring.bytes_cap);
+}
+
+TEST_WITH(a_request_that_is_changed_and_abandoned_is_retried_as_it_came, begin, stop) {
+  static struct outcome o;
+  next_version = 1;
+  app = open_app(0);
+  app->is_deaf = true;
+  serve_method(0, 0, RN_ATTACH_UNARY, "again", true, RN_OK);
+  ask("again", LENT_BYTES, &o);
+  turns(100);
+  assert_int_equal(rn_ring_used(&module->apps[0].down), 1);
+  overwrite_payloads();
+  attach_app(1);
+  serve_method(1, 0, RN_ATTACH_UNARY, "again", true, RN_OK);
+  expect_echo("app.echo", LENT_BYTES, 200);
+  assert_int_equal(close_app(0), 0);
+  turns(100);
+  assert_true(o.done == 1 && o.err == RN_OK && o.len == LENT_BYTES); /* on_done checks the bytes */
+}
+
+TEST_WITH(an_answer_on_its_way_outlasts_its_applications_memory, begin, stop) {
+  static struct outcome o;
+  next_version = 1;
+  app = attach_app(0);
+  ask("app.echo", LENT_BYTES, &o);
+  for (uint32_t ms = 0; ms < 200 && stats().answered == 0; ms++)
+    turns(1);
+  assert_int_equal(o.done, 0);
+  overwrite_payloads();
+  assert_int_equal(close_app(0), 0);
+  turns(100);
+  assert_true(o.done == 1 && o.err == RN_OK && o.len == LENT_BYTES);
 }
