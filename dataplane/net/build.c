@@ -87,8 +87,7 @@ static uint16_t udp_sum(const uint8_t *p, size_t len, uint64_t acc) {
 }
 
 __attribute__((always_inline)) static inline uint8_t *
-build_udp(const struct rn_net_if *nif, const uint8_t dst_mac[6], const struct rn_path *path,
-          uint8_t ecn, uint8_t *payload, size_t len, bool partial) {
+udp_header(const struct rn_path *path, uint8_t *payload, size_t len, bool partial) {
   const uint8_t *src = path->local.ip, *dst = path->remote.ip;
   uint8_t family = path->local.family;
   uint8_t *u = payload - RN_UDP_BYTES;
@@ -100,6 +99,16 @@ build_udp(const struct rn_net_if *nif, const uint8_t dst_mac[6], const struct rn
                                : udp_sum(payload, len, rn_net_sum_add(pseudo, hdr));
   hdr |= (uint64_t)sum << 48;
   memcpy(u, &hdr, 8);
+  return u;
+}
+
+__attribute__((always_inline)) static inline uint8_t *
+build_udp(const struct rn_net_if *nif, const uint8_t dst_mac[6], const struct rn_path *path,
+          uint8_t ecn, uint8_t *payload, size_t len, bool partial) {
+  const uint8_t *src = path->local.ip, *dst = path->remote.ip;
+  uint8_t family = path->local.family;
+  uint8_t *u = udp_header(path, payload, len, partial);
+  size_t total = RN_UDP_BYTES + len;
   if (family == 4)
     return rn_net_build_eth(nif, dst_mac, RN_ETHERTYPE_IP4,
                             ip4(src, dst, RN_IPPROTO_UDP, HOP_LIMIT, ecn, u, total));
@@ -117,6 +126,10 @@ uint8_t *rn_net_build_udp_partial(const struct rn_net_if *nif, const uint8_t dst
                                   const struct rn_path *path, uint8_t ecn, uint8_t *payload,
                                   size_t len) {
   return build_udp(nif, dst_mac, path, ecn, payload, len, true);
+}
+
+void rn_net_renew_udp(const struct rn_path *path, uint8_t *payload, size_t len) {
+  (void)udp_header(path, payload, len, false);
 }
 
 void rn_net_finish_udp(uint8_t *udp, size_t len) {

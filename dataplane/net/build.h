@@ -21,6 +21,10 @@ uint8_t *rn_net_build_udp_partial(const struct rn_net_if *nif, const uint8_t dst
 /* Completes such a checksum. udp[0..len): the UDP header and the payload. */
 void rn_net_finish_udp(uint8_t *udp, size_t len);
 
+/* Writes only the UDP header, with its whole checksum. The other headers are the same for all
+ * payloads of one length on a path, so the caller may copy them. */
+void rn_net_renew_udp(const struct rn_path *path, uint8_t *payload, size_t len);
+
 /* As rn_net_build_udp without UDP, for ICMP messages, whose checksum is filled in already. local
  * and remote have no ports. */
 uint8_t *rn_net_build_ip(const struct rn_net_if *nif, const uint8_t dst_mac[6],

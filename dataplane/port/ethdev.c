@@ -18,6 +18,7 @@
 #include "sys/log.h"
 
 #define MTU_DEFAULT 1500u
+#define SENT_MOST   32u /* buffers that wait in a transmit ring after the device has sent them */
 
 static int ethdev_refuse(char *why, size_t why_bytes, const char *name, const char *what, int err) {
   snprintf(why, why_bytes, "%s: %s: %s", name, what, rte_strerror(-err));
@@ -117,12 +118,16 @@ static int queues(struct rn_port *p, const struct rn_port_config *cfg, bool inte
   uint16_t rx_descs = cfg->rx_descs, tx_descs = cfg->tx_descs;
   if (err == 0)
     err = rte_eth_dev_adjust_nb_rx_tx_desc(p->ethdev, &rx_descs, &tx_descs);
+  /* A buffer that is freed soon is still in the cache when it is used again. */
+  struct rte_eth_txconf tx = info.default_txconf;
+  if (model->frees_late)
+    tx.tx_free_thresh = (uint16_t)(tx_descs - SENT_MOST);
   for (uint16_t i = 0; i < rx_queues(cfg) && err == 0; i++) {
     struct rte_mempool *pool = p->pools[i % cfg->queues];
     const unsigned int node = (unsigned int)pool->socket_id; /* the lcore's NUMA node */
     err = rte_eth_rx_queue_setup(p->ethdev, i, rx_descs, node, &rx, pool);
     if (err == 0 && i < cfg->queues)
-      err = rte_eth_tx_queue_setup(p->ethdev, i, tx_descs, node, NULL);
+      err = rte_eth_tx_queue_setup(p->ethdev, i, tx_descs, node, &tx);
   }
   return err;
 }

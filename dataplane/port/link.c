@@ -19,6 +19,7 @@
 #include "dataplane/port/kernel.h"
 #include "dataplane/port/link_priv.h"
 #include "dataplane/port/offload.h"
+#include "sys/cpu.h"
 #include "sys/log.h"
 #include "topo/xdp_page.h"
 
@@ -26,6 +27,7 @@
 
 #define RESTOCK    16u   /* buffers that are taken from the pool at once */
 #define FULL_BYTES 1000u /* a shorter datagram is rarely followed by an equal one */
+#define AHEAD      2u    /* datagrams from the prefetch of a buffer to its use */
 
 static size_t head_bytes(void) { return (sizeof(struct rn_link) + 63) / 64 * 64; }
 
@@ -218,12 +220,26 @@ static void add_headers(struct rn_link *l, struct rte_mbuf *m, size_t hdr_bytes,
   l->ns->tx_udp++;
 }
 
+/* The burst probably goes on. A device or another core was the last to use the next buffers, so the
+ * cipher would wait for each line. The processor finds the rest of a jumbo frame by itself. */
+static void prefetch_buffer(const struct rn_link *l) {
+  if (l->stock_count < AHEAD || l->driver->copies || l->port->info.copies)
+    return;
+  const char *payload =
+      rte_mbuf_buf_addr(l->stock[l->stock_count - AHEAD], l->pool) + RTE_PKTMBUF_HEADROOM;
+  for (const char *at = payload - 64; at < payload + RTE_ETHER_MTU - 64; at += 64)
+    rn_cpu_prefetch_to_write(at);
+}
+
 /* Sends the reserved buffer with the headers of l->last. */
 static void commit_like_last(struct rn_link *l, size_t len) {
   struct rte_mbuf *m = l->stock[--l->stock_count];
   const struct rte_mbuf *last = l->last.m;
   const size_t hdr_bytes = last->data_len - len;
+  prefetch_buffer(l);
   rn_offload_copy_headers(m, last, hdr_bytes);
+  if ((m->ol_flags & RTE_MBUF_F_TX_UDP_CKSUM) == 0)
+    rn_net_renew_udp(&l->last.path, rte_pktmbuf_mtod(m, uint8_t *), len);
   add_headers(l, m, hdr_bytes, len);
   queue_frame(l, m);
 }
@@ -257,15 +273,15 @@ static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t le
   if (err == RN_OK && atomic_load_explicit(&l->port->makes_sums, memory_order_relaxed)) {
     rn_net_build_udp_partial(&l->nif, mac, path, ecn, rte_pktmbuf_mtod(m, uint8_t *), len);
     rn_offload_ask(m, family, hdr_bytes);
-    if (len >= FULL_BYTES) {
-      l->last.len = len;
-      l->last.m = m;
-      l->last.idx = l->tx_count;
-      l->last.path = *path;
-      l->last.ecn = ecn;
-    }
   } else {
     rn_net_build_udp(&l->nif, mac, path, ecn, rte_pktmbuf_mtod(m, uint8_t *), len);
+  }
+  if (err == RN_OK && len >= FULL_BYTES) {
+    l->last.len = len;
+    l->last.m = m;
+    l->last.idx = l->tx_count;
+    l->last.path = *path;
+    l->last.ecn = ecn;
   }
   add_headers(l, m, hdr_bytes, len);
   if (err == RN_ERR_AGAIN)
@@ -392,6 +408,13 @@ __attribute__((noinline)) static size_t take_rest(struct rn_link *l, const struc
   return n;
 }
 
+/* QUIC's header ends in the frame's second cache line. rn_link_rx_done reads that of the mbuf. */
+static void prefetch_headers(struct rte_mbuf *b) {
+  rte_prefetch0(rte_pktmbuf_mtod(b, void *));
+  rte_prefetch0(rte_pktmbuf_mtod_offset(b, void *, 64));
+  rte_mbuf_prefetch_part2(b);
+}
+
 size_t rn_link_rx(struct rn_link *l, uint64_t now_ns, const struct rn_dgram **out, size_t *frames) {
   /* A watcher gets each datagram as a frame, as it would be on a wire. */
   const bool joined = l->driver->rx_joined != NULL && l->watch == NULL && l->rx_early == 0;
@@ -411,7 +434,7 @@ size_t rn_link_rx(struct rn_link *l, uint64_t now_ns, const struct rn_dgram **ou
   if (l->watch != NULL)
     show_frames(l, false, l->rx, l->rx_count);
   for (uint16_t i = 0; i < l->rx_count; i++)
-    rte_prefetch0(rte_pktmbuf_mtod(l->rx[i], void *));
+    prefetch_headers(l->rx[i]);
   for (uint16_t i = 0; i < l->rx_count; i++) {
     struct rn_net_meta m;
     const struct rte_mbuf *b = l->rx[i];

@@ -53,8 +53,7 @@ struct rn_link {
 
   struct rn_addr stray; /* of a datagram that was dropped, for the log; family 0: none */
 
-  /* The last full datagram in tx, if the port makes its checksum. The next one of a burst mostly
-   * has the same headers. */
+  /* The last full datagram in tx. The next one of a burst mostly has the same headers. */
   struct {
     size_t len; /* of the payload; 0: there is none */
     const struct rte_mbuf *m;

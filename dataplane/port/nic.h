@@ -49,6 +49,8 @@ struct rn_nic_model {
   bool wakes;         /* its receive interrupts reliably wake a sleeping lcore */
   bool makes_sums;    /* it completes UDP checksums without rte_eth_tx_prepare, at full speed */
   bool needs_rules;   /* without flow rules it may receive no unicast frames */
+  /* It frees sent buffers only once they fill all of the ring but tx_free_thresh descriptors. */
+  bool frees_late;
   bool needs_set_mtu; /* only rte_eth_dev_set_mtu tells the device its MTU */
   bool tells_reset;   /* it raises an event when the card is reset */
   bool lists_groups;  /* a request for all multicast groups would turn its list of groups off */

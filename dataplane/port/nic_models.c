@@ -37,6 +37,8 @@ static const struct rn_nic_model models[] = {
   /* It has no receive interrupts. */
   { "net_gve", .needs_set_mtu = true },
   { "net_virtio", .wakes = false },
+  /* No card, but the frontend of vhost-user. */
+  { "net_virtio_user", .frees_late = true },
   { "net_vmxnet3", .tells_reset = true },
   /* No card, but a stand-in for tests. */
   { "net_tap", .wakes = true, .tells_reset = true },

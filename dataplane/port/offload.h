@@ -20,7 +20,7 @@ static inline void rn_offload_finish(struct rte_mbuf *m) {
   m->ol_flags = 0;
 }
 
-/* Puts the headers of the marked frame `last` in front of the payload in m, and marks m too. Both
+/* Puts the headers of the frame `last` in front of the payload in m, and copies its mark. Both
  * payloads start after the headroom, and have the same length. */
 static inline void rn_offload_copy_headers(struct rte_mbuf *m, const struct rte_mbuf *last,
                                            size_t hdr_bytes) {

@@ -66,6 +66,13 @@ static inline rn_aes_block rn_aes_load(const uint8_t b[16]) {
 
 static inline void rn_aes_store(uint8_t b[16], rn_aes_block v) { memcpy(b, &v, sizeof(v)); }
 
+/* rn_aes_encrypt with 10 or 14 rounds, for callers without RN_AES_TARGET. */
+RN_AES_TARGET static inline void rn_aes_encrypt_bytes(const rn_aes_block *keys, size_t rounds,
+                                                      const uint8_t in[16], uint8_t out[16]) {
+  const rn_aes_block b = rn_aes_load(in);
+  rn_aes_store(out, rounds == 10 ? rn_aes_encrypt(keys, 10, b) : rn_aes_encrypt(keys, 14, b));
+}
+
 /* Writes the keys for rn_aes_encrypt. rounds: 10 for a key of 16 bytes, 14 for one of 32. */
 void rn_aes_expand(rn_aes_block *keys, size_t rounds, const uint8_t *key);
 

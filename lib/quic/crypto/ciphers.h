@@ -20,6 +20,7 @@ struct rn_gcm_key {
   uint8_t bytes[32];
 };
 #else
+#include "quic/crypto/aes.h"
 #include "quic/crypto/imb.h"
 #define RN_CIPHERS_FN static inline __attribute__((always_inline))
 struct rn_ciphers {
@@ -147,8 +148,8 @@ RN_CIPHERS_FN void rn_mask_expand(struct rn_ciphers c, size_t aes_idx, const uin
 
 RN_CIPHERS_FN void rn_mask_aes(struct rn_ciphers c, size_t aes_idx, const void *round_keys,
                                const uint8_t *sample, uint8_t *mask) {
-  static const uint8_t zero[16];
-  c.imb->aes_cfb_one[aes_idx](mask, zero, sample, round_keys, sizeof(zero));
+  (void)c;
+  rn_aes_encrypt_bytes(round_keys, aes_idx == 0 ? 10 : 14, sample, mask);
 }
 
 RN_CIPHERS_FN void rn_mask_chacha(struct rn_ciphers c, const uint8_t *key, const uint8_t *sample,

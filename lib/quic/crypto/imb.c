@@ -62,7 +62,6 @@ static void imb_choose(void) {
       .gcm_enc = { m->gcm128_enc, m->gcm256_enc },
       .gcm_dec = { m->gcm128_dec, m->gcm256_dec },
       .aes_keyexp = { m->keyexp_128, m->keyexp_256 },
-      .aes_cfb_one = { m->aes128_cfb_one, m->aes256_cfb_one },
       .chacha_init = m->chacha20_poly1305_init,
       .chacha_enc = m->chacha20_poly1305_enc_update,
       .chacha_dec = m->chacha20_poly1305_dec_update,

@@ -13,7 +13,6 @@ struct rn_imb {
   aes_gcm_enc_dec_t gcm_enc[2];
   aes_gcm_enc_dec_t gcm_dec[2];
   keyexp_t aes_keyexp[2];
-  aes_cfb_t aes_cfb_one[2]; /* dst = src xor AES(iv): one AES block, the cheapest call for it */
   chacha_poly_init_t chacha_init;
   chacha_poly_enc_dec_update_t chacha_enc;
   chacha_poly_enc_dec_update_t chacha_dec;

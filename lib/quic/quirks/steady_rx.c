@@ -9,6 +9,7 @@
 #define NUMBER_AT  (1u + RN_CID_BYTES)
 #define PACKET_MIN (NUMBER_AT + STEADY_SAMPLE_AFTER + NGTCP2_HP_SAMPLELEN + 1u)
 #define PACKET_MAX 9216u
+#define FETCH_MAX  1500u
 #define FRAMES_MAX 64u /* STREAM frames of one packet: as many as brief.c writes */
 #define SKIP_MAX   16u /* packet numbers: s2n-quic leaves some out, RFC 9000 section 21.4 */
 
@@ -208,6 +209,17 @@ struct reading {
   _Alignas(64) uint8_t plain[PACKET_MAX];
 };
 
+/* Decrypts r->next, while the packet after it comes into the cache. The processor cannot guess
+ * where that begins, but it finds the rest of a jumbo packet by itself. */
+static inline size_t unprotect_next(const ngtcp2_conn *ng, struct reading *r, uint8_t *out) {
+  const struct rn_dgram *d = r->next, *after = d + 1;
+  if (after < r->end && after->data != d->data + d->len) {
+    for (size_t at = 64; at < after->len && at < FETCH_MAX; at += 64)
+      __builtin_prefetch(after->data + at);
+  }
+  return unprotect(ng, d, out, &r->number);
+}
+
 /* Decrypts the next packet so that its bytes land behind those of `run`, if it continues them and
  * has nothing else. Returns how many bytes that are. Otherwise 0, with its frames in r->plain. */
 static inline size_t decrypt_behind(const ngtcp2_conn *ng, struct reading *r,
@@ -218,7 +230,7 @@ static inline size_t decrypt_behind(const ngtcp2_conn *ng, struct reading *r,
   uint8_t kept[RN_QUIC_BORROWED_BYTES], *data = (uint8_t *)run->data + run->len;
   struct frame f;
   memcpy(kept, data - sizeof(kept), sizeof(kept));
-  const size_t len = unprotect(ng, r->next, data - head, &r->number);
+  const size_t len = unprotect_next(ng, r, data - head);
   const bool continues = len > head && frame_read(data - head, len, &f) && f.id == run->id &&
                          f.offset == offset && f.data == data && f.len == len - head && !f.fin;
   if (!continues) {
@@ -263,7 +275,7 @@ static int read_all(struct rn_quic_conn *c, struct reading *r) {
   struct contents all;
   int err = 0;
   while (r->next < r->end && err == 0 && goes_on(c)) {
-    const size_t len = r->len != 0 ? r->len : unprotect(c->ng, r->next, r->plain, &r->number);
+    const size_t len = r->len != 0 ? r->len : unprotect_next(c->ng, r, r->plain);
     if (len == 0 || !parse(r->plain, len, &all))
       break;
     const struct rn_dgram *d = r->next++;
