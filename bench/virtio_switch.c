@@ -27,6 +27,7 @@
 #define NAP_TURNS   2000 /* then the load has ended, and the switch sleeps longer */
 #define NAP_US      50
 #define SLEEP_US    5000
+#define REDIAL_US   20000
 #define UNPLUGGED   (-1)
 
 enum { TO_FRONTEND, FROM_FRONTEND }; /* the virtqueues */
@@ -44,6 +45,14 @@ static struct port ports[PORTS_MOST];
 static struct port *ports_end = ports;
 /* Held during each turn, so that vhost's thread cannot unmap a frontend that is in use. */
 static pthread_mutex_t plugs = PTHREAD_MUTEX_INITIALIZER;
+
+/* DPDK sleeps for a second between its attempts to reach a frontend. Each round has a new one. */
+unsigned short_sleep(unsigned seconds) __asm__("__wrap_sleep");
+unsigned short_sleep(unsigned seconds) {
+  (void)seconds;
+  usleep(REDIAL_US);
+  return 0;
+}
 
 static void set_plug(int vid, int value) {
   char path[PATH_MAX] = "";

@@ -1,11 +1,26 @@
 """Figures of several rounds, and how they are printed. Shared by the programs of bench."""
 import statistics
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 Round = dict[str, float]  # the figures of one round, by name
 Part = Iterator[tuple[str | None, dict[Any, Any]]]  # see parts.py
+
+
+@dataclass(frozen=True)
+class Often:
+    """A way that has several turns in each round, because a target depends on a small difference."""
+    way: Callable[[], Round]
+    turns: int = 5
+
+    def __call__(self) -> Round:
+        return self.way()
+
+
+def was_idle(run: dict[str, Any]) -> bool:
+    """Whether the machine had no other work when this run began. Older results have only the load average."""
+    return bool(run["busy_pct_before"] <= 10 if "busy_pct_before" in run else run["load_average_before"] <= 0.5)
 
 
 def medians(rounds):

@@ -3,7 +3,6 @@ import json
 import os
 import subprocess
 import sys
-import time
 from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
@@ -15,7 +14,7 @@ from figures import Part, Round
 from guide_codecs import GUIDE_CODECS
 from loads import Load, crate_client, rpcnet_bench
 from parts import Bench, in_turn
-from servers import ALLOCATOR, ROOT, Node, Published
+from servers import ALLOCATOR, ROOT, Node, Published, cpu_s
 
 # servers.py has put tests/harness on the path.
 import rust_programs
@@ -99,11 +98,6 @@ def with_wheels(work: Path, wheel: str, peer: str = GRPCIO) -> Path:
     return interpreter
 
 
-def process_cpu_s(pids: list[int]) -> float:
-    """By the clocks of the processes (clock_getcpuclockid), which also count threads that have ended."""
-    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
-
-
 def line_of(caller: subprocess.Popen[str]) -> str:
     assert caller.stdout
     return caller.stdout.readline() or sys.exit("the client has failed")
@@ -111,10 +105,10 @@ def line_of(caller: subprocess.Popen[str]) -> str:
 
 def python_round(caller: subprocess.Popen[str], service: int, node: list[int], seconds: float) -> Round:
     programs = {"client_us": [caller.pid], "service_us": [service], "node_us": node}
-    before = {key: process_cpu_s(pids) for key, pids in programs.items()}
+    before = {key: cpu_s(pids) for key, pids in programs.items()}
     print(seconds, file=caller.stdin, flush=True)
     calls, took_s = map(float, line_of(caller).split())
-    used_s = {key: process_cpu_s(pids) - before[key] for key, pids in programs.items()}
+    used_s = {key: cpu_s(pids) - before[key] for key, pids in programs.items()}
     return {"rps_per_cpu": calls / sum(used_s.values()), "rps": calls / took_s, **{key: 1e6 * s / calls for key, s in used_s.items()}}
 
 

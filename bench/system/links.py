@@ -4,7 +4,7 @@ explains what a part is.
     client and director --- emulated link --- worker with an application, or gRPC's server
 
 The links limit the rates, and not the processors. So each server has a link of its own, and they run side by side:
-two at a time on the fast link, and all on the slower ones."""
+three at a time on the fast link, and all on the slower ones."""
 import os
 import subprocess
 import sys
@@ -143,11 +143,11 @@ def links(b: Bench) -> Part:
             return some
 
         seconds = 6 * b.seconds
-        called = shaped(LONG, "forwarded", "bbr")
+        called = shaped(LONG, "forwarded", *b.if_named("bbr"))
         for way, up in b.some((("down", False), ("up", True)), (("down", False),)):
-            yield f"100 ms, {way}", side_by_side({who: partial(site.stream, up, LONG, seconds) for who, site in called.items()}, 2)
+            yield f"100 ms, {way}", side_by_side({who: partial(site.stream, up, LONG, seconds) for who, site in called.items()}, 3)
         for case, shape in b.some((("1 % reordering, down", REORDERING), ("2 % loss, down", LOSSY)), ()):
             yield case, side_by_side({who: partial(site.stream, False, shape, 4 * b.seconds) for who, site in shaped(shape, "bbr", "grpc, bbr").items()})
         called = shaped(LOSSY, "bbr")  # gRPC's client takes a whole core in an open loop, so there is only one
-        for case, load in [("2 % loss, lone calls", Load(16, 1)), *b.some([("2 % loss, 1,000 calls/s", Load(1, 1024, rate=1000))], [])]:
+        for case, load in [("2 % loss, lone calls", Load(16, 1)), *b.if_named(("2 % loss, 1,000 calls/s", Load(1, 1024, rate=1000)))]:
             yield case, side_by_side({who: partial(site.calls, load, LOSSY, seconds) for who, site in called.items()})

@@ -13,7 +13,7 @@ from functools import partial
 
 from applications import WithApplication, attached
 from farm import Farm
-from figures import medians
+from figures import Often, medians
 from loads import CRATE_CLIENT, Load, crate_client, measure, rpcnet_bench
 from servers import CROWD_LIMITS, Grpc, Node, Plain, Published, UdpNode, VhostNode, counters, memory_bytes, resident_bytes, run, variant
 
@@ -22,7 +22,7 @@ KEEP_ALIVE_S = 10  # of rpcnet-bench
 BUSY_S = 3  # until all calls are in flight
 NODE_TICK = "200us"
 GUIDE_PER_S = 172_000  # what the guide of the published crate promises
-TWIN = ", twin"  # ends the name of a second server of one kind
+PAIRS_AT_ONCE = 5  # of servers with idle connections, which then take 20,000 of the client's UDP ports
 SIZES = (32, 1000, 10_000, 100_000, 1_000_000)
 
 Earlier = variant(Node, name="earlier")  # of the build that --earlier names
@@ -49,6 +49,10 @@ class Bench:
     def if_named(self, *further):
         """Loads or servers for which the default run has no time. They run if --only names their part."""
         return further if self.named else ()
+
+    def often(self, way, turns=5):
+        """Only a run with an earlier build judges all targets, so only that one takes the time for further turns."""
+        return Often(way, turns) if self.earlier and not self.quick else way
 
     def builds(self):
         return {who: build for who, build in (("node", self.build), ("earlier", self.earlier)) if build}
@@ -151,7 +155,7 @@ def handlers(b):
     loads = {"64, 32 B": Load(), "16, 100 KB": Load(1, 16, 100_000), "1, 32 B": Load(outstanding=1), "1,000 calls/s, 32 B": open_load(1000)}
     with b.servers(WithApplication, Published, Grpc) as servers:
         for case in b.some(loads, ("64, 32 B",)):
-            yield case, {s.name: partial(b.call, s, replace(loads[case], method="app.echo" if s.name == "node" else "echo"), longer=2) for s in servers}
+            yield case, {s.name: partial(b.call, s, replace(loads[case], method="app.echo" if s.name == "node" else "echo"), longer=2 if loads[case].rate else 1) for s in servers}
 
 
 def udp(b):
@@ -203,7 +207,10 @@ def payloads(b):
         for n in b.some(SIZES, (1000, 100_000)):
             called = servers if n >= 100_000 else without(servers, "jumbo")
             # Large calls tend to end together, so a short round would count them badly.
-            yield str(n), b.in_bits(n, b.calls(called, Load(payload=n, outstanding=16), longer=3 if n > 100_000 else 1))
+            load, longer = Load(payload=n, outstanding=16), 3 if n > 100_000 else 1
+            short = b.calls([s for s in called if s.name in b.builds()], load, longer=0.4 * longer) if b.earlier and not b.quick else {}
+            ways = b.in_bits(n, b.calls(called, load, longer=longer) | short)
+            yield str(n), ways | {who: b.often(ways[who], 5 if longer == 1 else 3) for who in short}
 
 
 def upload(b):
@@ -249,11 +256,11 @@ def load(b):
 
         if b.named:
             yield "70 % of peak", offered({name: round(0.7 * most) for name, most in peak.items() if name in ("node", "published")})
-        for rate in b.some((1000, 10_000, *b.if_named(50_000, 200_000)), (1000, 10_000)):
+        for rate in b.some((1000, *b.if_named(10_000, 50_000, 200_000)), (1000, 10_000)):
             able = {name: rate for name, most in peak.items() if rate < most}
             if able:
                 yield str(rate), offered(able)
-    with b.servers(Node, Ticking, Earlier) as servers:
+    with b.servers(Node, Ticking, *b.if_named(Earlier)) as servers:
         yield str(GUIDE_PER_S), b.calls(servers, open_load(GUIDE_PER_S))
 
 
@@ -333,12 +340,11 @@ def under(b, servers, load, connections=None):
         clients = {}
         for s in servers:
             own = replace(load, connections=connections[s.name]) if connections else load
-            command = ["ip", "netns", "exec", "rnvsc", *rpcnet_bench(b.build, b.work, f"{s.addr}:8080", own, 60)]
+            command = ["ip", "netns", "exec", "rnvsc", *rpcnet_bench(b.build, b.work, f"{s.addr}:8080", own, 600)]
             clients[s.name] = stack.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
             stack.callback(clients[s.name].kill)
-        for client in clients.values():
-            if "--cue" in client.args and client.stdout.readline():
-                print(time.time(), file=client.stdin, flush=True)
+            if "--cue" in command and clients[s.name].stdout.readline():
+                print(time.time(), file=clients[s.name].stdin, flush=True)
         time.sleep(IDLE_S if load.rate else BUSY_S)
         found = mean_bytes(servers) if load.rate else {s.name: settled_bytes(s) for s in servers}
         for name, client in clients.items():
@@ -347,19 +353,21 @@ def under(b, servers, load, connections=None):
         return found
 
 
-def idle_slopes(b, servers, few, many):
-    """The ways that measure a further idle connection, without fixed costs. Each server has a twin with fewer
-    connections. Waiting takes most of a round, so its first way measures all servers at once."""
-    counts, found = {s.name: few if s.name.endswith(TWIN) else many for s in servers}, {}
+def idle_slope(b, kind, few, many):
+    """The way that measures a further idle connection, without fixed costs. Each round has its own pair of new servers,
+    with few and with many connections. Waiting takes most of the time, so the pairs of several rounds run at once."""
+    pairs = [(f"{kind.name}, {i}, few", f"{kind.name}, {i}, many") for i in range(min(b.options.rounds, PAIRS_AT_ONCE))]
+    counts = {name: count for pair in pairs for name, count in zip(pair, (few, many), strict=True)}
+    kinds, slopes = [variant(kind, name=name) for name in counts], []
 
-    def one(name):
-        if name not in found:
-            for server in servers:
-                server.restart()
-            found.update(under(b, servers, Load(rate=1), counts))
-        return {"bytes_each": (found.pop(name) - found.pop(name + TWIN)) / (many - few)}
+    def one():
+        if not slopes:
+            with b.servers(*kinds) as servers:
+                found = under(b, servers, Load(rate=1), counts)
+            slopes.extend((found[large] - found[small]) / (many - few) for small, large in pairs)
+        return {"bytes_each": slopes.pop()}
 
-    return {name: partial(one, name) for name in counts if name + TWIN in counts}
+    return one
 
 
 def memory(b):
@@ -378,11 +386,11 @@ def memory(b):
             return {"bytes_each": start[server.name]}
 
         yield "start", {s.name: partial(restarted, s) for s in servers}
-        idle = under(b, servers, Load(connections=count, rate=1))
-        yield "idle connection", each(idle, start, count)
+        if b.named or b.quick:
+            idle = under(b, servers, Load(connections=count, rate=1))
+            yield "idle connection", each(idle, start, count)
     if not b.quick:
-        with b.servers(Node, Published, *(variant(kind, name=kind.name + TWIN) for kind in (Node, Published))) as servers:
-            yield "further idle connection", idle_slopes(b, servers, 1000, count)
+        yield "further idle connection", {s.name: idle_slope(b, type(s), 1000, count) for s in servers}
     if b.named and not b.quick:
         with b.servers(Node, Published) as servers:
             hundred = {s.name: settled_bytes(s) + 100 * (idle[s.name] - start[s.name]) / count for s in servers}

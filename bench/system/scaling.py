@@ -15,7 +15,7 @@ from loads import Load
 from parts import Bench
 from servers import Node, counters, cpu_s, variant
 
-WARM_CYCLES, CYCLES = 8, 22
+WARM_CYCLES, CYCLES = 8, 12
 FILL_S, WORK_S = 0.02, 0.025
 WORKER_LCORES = 8
 TwoLcores = variant(Node, name="two lcores", cores=[0, 1])
@@ -81,8 +81,9 @@ def pick(b: Bench, count: int) -> Round:
 def lcores(b: Bench) -> Part:
     with ExitStack() as stack:
         farms = {who: stack.enter_context(closing(Farm([1] * 10, range(10), build=build))) for who, build in b.builds().items()}
-        yield "stop and go", {name: partial(stop_and_go, farms[who], farms[who].another_director(f"lcores{len(cores)}", lcores={"cores": cores}, port={"rx_descriptors": 4096}))
-                              for name, who, cores in (("node", "node", [0]), ("two lcores", "node", [0, 1]), ("earlier, two lcores", "earlier", [0, 1])) if who in farms}
+        ways = {name: partial(stop_and_go, farms[who], farms[who].another_director(f"lcores{len(cores)}", lcores={"cores": cores}, port={"rx_descriptors": 4096}))
+                for name, who, cores in (("node", "node", [0]), ("two lcores", "node", [0, 1]), ("earlier, two lcores", "earlier", [0, 1])) if who in farms}
+        yield "stop and go", {name: way if name == "node" else b.often(way, 3) for name, way in ways.items()}
     with ExitStack() as stack:
         farms = {who: stack.enter_context(closing(Farm([1], [0], build=build, worker_lcores={"count": WORKER_LCORES}))) for who, build in b.builds().items()}
         yield "worker with 8 lcores", {who: partial(spread_at_worker, farm, b.seconds) for who, farm in farms.items()}

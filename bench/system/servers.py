@@ -44,14 +44,8 @@ def with_certificates():
 
 
 def cpu_s(pids):
-    """Processor time of all threads of these processes. /proc/PID/stat would count only in
-    hundredths of a second."""
-    total = 0
-    for pid in pids:
-        for task in os.listdir(f"/proc/{pid}/task"):
-            with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"/proc/{pid}/task/{task}/schedstat", "rb", buffering=0) as file:
-                total += int(file.read().split()[0])
-    return total / 1e9
+    """By the clocks of these processes (clock_getcpuclockid), which also count threads that have ended."""
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
 
 
 def counters(node):
@@ -296,10 +290,20 @@ def cpu_model():
     return platform.processor()
 
 
+def busy_pct():
+    """The use of the machine's cores now. The load average would still show the benchmark that has just ended."""
+    def idle_s():
+        return sum(map(int, Path("/proc/stat").read_text(encoding="ascii").split()[4:6])) / os.sysconf("SC_CLK_TCK") / os.cpu_count()
+
+    before, began = idle_s(), time.monotonic()
+    time.sleep(0.5)
+    return max(0, round(100 - 100 * (idle_s() - before) / (time.monotonic() - began)))
+
+
 def head(**more):
     """The conditions of a measurement, printed with each table."""
     return {"commit": os.environ.get("RN_COMMIT", "unknown"), "date": time.strftime("%Y-%m-%d"), "cpu": cpu_model(), "cores": os.cpu_count(),
-            "kernel": platform.release(), **more, "load_average_before": os.getloadavg()[0]}
+            "kernel": platform.release(), **more, "load_average_before": os.getloadavg()[0], "busy_pct_before": busy_pct()}
 
 
 def outside(program, args, stage=()):

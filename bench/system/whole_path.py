@@ -4,7 +4,7 @@ import shutil
 import sys
 import time
 from collections.abc import Callable
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from functools import partial
 from itertools import pairwise
 from pathlib import Path
@@ -15,8 +15,9 @@ from farm import Farm
 from figures import Part, Round
 from loads import Load, stages, wait_until_idle
 from parts import Bench, in_turn
-from path_peers import HaproxyWithGrpc, Nats
-from proxies import Proxies, Site
+from path_peers import NATS_MODES, HaproxyWithGrpc, Nats
+from profiles import top_functions
+from proxies import PROXIES, Proxies, Site
 from servers import counters, cpu_s, sampled
 from switch import Switch
 
@@ -24,6 +25,10 @@ DIRECTOR_TICK = "500us"
 SLOW_US = 5000
 ONE_CLIENT = {"1x64, 32 B": Load(), "1x16, 1 KB": Load(1, 16, 1000), "1x16, 10 KB": Load(1, 16, 10_000), "1x16, 100 KB": Load(1, 16, 100_000)}
 CROWDS = {"1000x1, 32 B": Load(1000, 1), "1000x1, 1 KB": Load(1000, 1, 1000)}
+# The targets of these loads depend on a small difference. On the veth they compare these servers.
+CLOSE_BYPASSED = ("1x16, 100 KB", "1000x1, 32 B")
+CLOSE_ON_VETH = {"1x16, 100 KB": ("node", *NATS_MODES, "haproxy, tuned, grpc")}
+PROFILE_S = 0.7
 
 
 def user_and_system_ticks(pids: list[int]) -> tuple[int, int]:
@@ -50,7 +55,7 @@ class WholePath:
         self.workers = [pid for worker in self.farm.workers for pid in worker.pids().values()]
         self.apps = [stack.enter_context(attached(worker, delay_us=0 if i else slow_us)) for i, worker in enumerate(self.farm.workers)]
 
-    def measure(self, load: Load, warmup_s: float, seconds: float, *options: str, director: Any = None, meanwhile: Callable[[], None] = lambda: None) -> Round:
+    def measure(self, load: Load, warmup_s: float, seconds: float, *options: str, director: Any = None, meanwhile: Callable[[], object] = lambda: None) -> Round:
         """One client is librpcnet in an event loop. Many clients, an open load, or a client on virtio are rpcnet-bench's own."""
         director = director or self.farm.director
         front = list(director.pids().values())
@@ -70,6 +75,22 @@ class WholePath:
         figures = stages(result, shares)
         return {**figures, "director_user_us": figures["director_us"] * user / max(user + system, 1),
                 "director_busy_us": busy_ns / 1e3 / max(calls, 1), "director_frames": frames / max(calls, 1)}
+
+    def warm_up(self, load: Load) -> None:
+        """A new director first connects to its workers and touches its memory, which can outlast a short round."""
+        with suppress(SystemExit):  # a lasting fault also fails the rounds
+            self.measure(load, load.settle_s(), 0.3)
+
+    def profile(self, b: Bench, title: str, load: Load) -> None:
+        """With --profile, adds a profile to the results. It has a round of its own, because sampling slows the nodes."""
+        if not b.options.profile:
+            return
+        groups = {"director": list(self.farm.director.pids().values()), "workers and applications": self.workers + self.apps}
+        try:
+            found = top_functions(groups, lambda record: self.measure(load, load.settle_s(), PROFILE_S + 0.3, meanwhile=record), PROFILE_S)
+            b.fields.setdefault("profiles", {})[title] = found
+        except (Exception, SystemExit) as why:
+            b.leave_out(f"the profile of {title}", why, failed=False)
 
     def by_second(self, load: Load, seconds: int) -> Round:
         pids = [*self.farm.director.pids().values(), *self.workers, *self.apps]
@@ -111,13 +132,14 @@ def sites(b: Bench, stack: ExitStack, farm: Farm) -> list[Site]:
 
 def rivals(b: Bench, stack: ExitStack, workers: int) -> tuple[dict[str, WholePath], Any]:
     """The whole path of each build, and a function that gives all ways for a load and its times."""
-    paths = of_builds(b, stack, workers)
+    paths = of_builds(b, stack, workers) if b.named else {"node": WholePath(stack, b.build, workers)}
     peers = sites(b, stack, paths["node"].farm)
 
     def ways(load: Load, warmup_s: float, seconds: float) -> dict[str, Any]:
+        skipped = PROXIES if not b.named and load.payload < 1000 else ()
         return {**{who: partial(one.measure, load, warmup_s, seconds) for who, one in paths.items()},
-                **{name: partial(site.measure, name, load, warmup_s, seconds) for site in peers for name in site.fronts},
-                "in memory": partial(in_memory, b, load, workers)}
+                **{name: partial(site.measure, name, load, warmup_s, seconds) for site in peers for name in site.fronts if name not in skipped},
+                **dict(b.if_named(("in memory", partial(in_memory, b, load, workers))))}
 
     return paths, ways
 
@@ -128,13 +150,16 @@ def path(b: Bench) -> Part:
         paths, ways = rivals(b, stack, 3)
         yield "1x1, 32 B", ways(Load(outstanding=1), 0.2, b.seconds)
         for case in b.some(ONE_CLIENT, ("1x16, 1 KB", "1x16, 100 KB")):
-            yield case, ways(ONE_CLIENT[case], 0.3, b.seconds)
+            yield case, {who: b.often(way, 3) if who in CLOSE_ON_VETH.get(case, ()) else way for who, way in ways(ONE_CLIENT[case], 0.2, b.seconds).items()}
+            if ONE_CLIENT[case].payload >= 1000:
+                paths["node"].profile(b, f"path, {case}", ONE_CLIENT[case])
     with ExitStack() as stack:
         paths, ways = rivals(b, stack, 10)
         ours, crowd = paths["node"], Load(1000, 1)
         ticking = ours.farm.another_director("ticking", lcores={"tick": DIRECTOR_TICK})
         times = crowd.settle_s(), 2 * b.seconds
         yield "1000x1, 32 B", {**ways(crowd, *times), "tick": partial(ours.measure, crowd, *times, director=ticking)}
+        ours.profile(b, "path, 1000x1, 32 B", crowd)
         # 1,000 calls of 100 KB can leave a whole second without an answer.
         sizes = [("1 KB", 1000, 2), ("10 KB", 10_000, 2), *b.if_named(("100 KB", 100_000, 16))]
         for name, size, longer in b.some(sizes, ()):
@@ -148,8 +173,17 @@ def bypassed(b: Bench) -> Part:
     for workers, loads in b.some(((3, ONE_CLIENT), (10, CROWDS)), ((3, ONE_CLIENT),)):
         with ExitStack() as stack:
             paths = {who: WholePath(stack, build, workers, switch=Switch(stack, b.build, workers + 1, mtu)) for who, build, mtu in kinds}
+            for one in paths.values():
+                one.warm_up([*loads.values()][-1])
             for case in b.some(loads, ("1x16, 100 KB",)):
-                yield case, {who: partial(one.measure, loads[case], 0.3 + loads[case].settle_s(), 2 * b.seconds) for who, one in paths.items()}
+                ways = {who: partial(one.measure, loads[case], 0.1 + loads[case].settle_s(), b.seconds) for who, one in paths.items()}
+                if not b.named and loads[case].payload < 1000:
+                    ways.pop("jumbo", None)
+                if case in CLOSE_BYPASSED:
+                    yield case, ways | {who: b.often(ways[who]) for who in b.builds()}
+                    paths["node"].profile(b, f"bypassed, {case}", loads[case])
+                elif b.named or loads[case].payload >= 1000:
+                    yield case, {who: way for who, way in ways.items() if b.named or who != "earlier"}
 
 
 def steady(b: Bench) -> Part:
@@ -163,5 +197,5 @@ def slow_worker(b: Bench) -> Part:
     load = Load(outstanding=1024, rate=5000)
     with ExitStack() as stack:
         paths = of_builds(b, stack, 3, SLOW_US)
-        yield in_turn({case: {who: partial(one.measure, load, 0.3, 2 * b.seconds, *options) for who, one in paths.items()}
+        yield in_turn({case: {who: b.often(partial(one.measure, load, 0.2, b.seconds, *options), 3) for who, one in paths.items()}
                        for case, options in (("evenly", ()), ("in bursts", ("--tick", "2000")))})

@@ -274,6 +274,10 @@ class Parts(unittest.TestCase):
         self.assertEqual(bench.found["sizes"], {"large": {"grpc": [{}] * 3}, "small": {"node": [{}] * 3}})
         self.assertEqual(failed, ["sizes, large, node"] * run.FAILURES_MOST)
 
+    def test_further_turns_are_interleaved(self):
+        ways = {"a": parts.Often(dict, 3), "b": parts.Often(dict, 3), "c": dict}
+        self.assertEqual("".join(key for key, _ in program("run").turns(ways)), "abcabab")
+
     def test_each_part_has_a_function(self):
         run = program("run")
         for name in run.PARTS | run.FURTHER_PARTS:
