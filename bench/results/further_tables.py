@@ -1,15 +1,10 @@
 """The tables of docs/benchmarks-further.md: results that are not of the default run, each with the method that made it."""
-import hashlib
 from dataclasses import dataclass
 from typing import Any
 
 from figures import count, medians, time_of
 from guide_codecs import GUIDE_CODECS
-from stored import BUSY_NS, CRATE, HERE, P50, P99, PER_BUSY, PER_CPU, TAIL, WALL_RATE, Cases, Quantity, Table, octets, read, seconds
-
-# The simulators write no commit into their files. These are the commits that made them, by the
-# start of each file's SHA-256.
-STORED_BY = {"a0cfa30c36f8": "b42317384298", "7466e61755a6": "b42317384298", "6271a7f2f501": "702e19139acc"}
+from stored import BUSY_NS, CRATE, HERE, P50, P99, PER_CPU, TAIL, WALL_RATE, Cases, Quantity, Table, octets, read, seconds
 
 
 @dataclass(frozen=True)
@@ -64,14 +59,10 @@ OWN_PARTS = (
             "The last column is not measured: it has the figures in the guide of the Rust crate `rpcnet`.", "format",
             {"ours": "rpcnet"}, {"crates": "Rust crates", "guide": "the crate's guide"},
             (Quantity("encode_us", "encode", time_of), Quantity("decode_us", "decode", time_of), Quantity("bytes", "encoded size", octets, compared=False))),
-    OwnPart("udp", "udp.json", "The kernel's sockets",
-            "The same node with the drivers `udp` and `af_packet`. The peers use sockets too, so their distance from `udp` is due to "
-            "QUIC and RPC, and the distance between the drivers is what bypassing the kernel's UDP stack buys on a veth pair.", "connections x in flight",
-            {"udp": "rpcnet, udp", "node": "rpcnet, af_packet"}, {**CRATE, "s2n-quic": "s2n-quic"}, (PER_CPU, PER_BUSY, WALL_RATE, P50, P99)),
     OwnPart("gateway", "gateway.json", "Gateway",
             "A client calls an echo of protobuf messages with TLS, on one connection unless the row says otherwise. "
             "h2load keeps its calls at the server, and on one connection that is the gateway's best case: "
-            "its lead is much smaller when the calls come from many connections, so do not apply that row to them. "
+            "each read then brings many calls. Do not apply that row to calls from many connections. "
             "Rows that do not name h2load have the client of gRPC C++. That one is itself the limit for small calls, so they reach the server a few at a time. CPU time is that of all server processes, which share one core: "
             "for rpcnet those of the gateway, a node with the driver `udp`, and a service in C.", "in flight, size",
             {"gateway, C": "gateway, node and service", "gateway, C, tick": "the same, --tick 1ms"}, {"grpc": "gRPC C++"}, (PER_CPU, WALL_RATE, P50, P99)),
@@ -80,11 +71,6 @@ OWN_PARTS = (
             {"gateway, threads": "rpcnet, threads", "gateway, asyncio": "rpcnet, asyncio"}, {"grpcio, threads": "grpcio, threads", "grpcio, asyncio": "grpcio, asyncio"},
             (PER_CPU, WALL_RATE, P50, P99)),
 )
-
-
-def stored_by(name: str) -> str:
-    """The commit that stored the results of a simulator."""
-    return STORED_BY.get(hashlib.sha256((HERE / name).read_bytes()).hexdigest()[:12], "not recorded")
 
 
 def exact(**values: float) -> dict[str, Any]:
@@ -97,7 +83,8 @@ def port_tables() -> list[Table]:
     calls = {load: {driver: loads[load] for driver, loads in drivers.items()} for load in ("calls, 1 at a time", "calls, 64 at a time", "idle")}
     rate = Quantity("per_s", "per second", count, True)
     return [
-        Table("Port drivers", "bench/ports", "A node answers calls on one connection. The idle node gets one call a second.", "load", calls,
+        Table("Port drivers", "bench/ports", "A node answers small calls on one connection, with its built-in echo. `bench/run --only udp` has further loads for the kernel's sockets. "
+              "The idle node gets one call a second.", "load", calls,
               {driver: driver for driver in drivers}, {}, (rate, BUSY_NS, P50, P99, Quantity("cpu_pct", "use of a core", "{:.1f} %".format))),
     ]
 
@@ -140,15 +127,14 @@ def simulated_tables() -> list[Table]:
               strategies("directors.json"), loads, {}, (P99,)),
         Table("Failure detection, simulated", "bench/cluster/run", "The p99 of the time from a node's crash until every member knows of it, "
               "with a gossip interval of 1 s. Traffic is that of one node in a quiet cluster, without QUIC's own packets. "
-              "With 1,000 nodes there are 20 crashes, or 5 with loss or slow nodes; smaller clusters have five times as many. "
-              "10,000 nodes start as a formed cluster, and have 20 crashes.", "nodes", gossip,
+              "With 1,000 nodes there are 20 crashes, or 5 with loss or slow nodes; smaller clusters have five times as many.", "nodes", gossip,
               {"ours": "rpcnet"}, {"plain": "plain SWIM"},
               (Quantity("crash", "detection", seconds), Quantity("loss10", "detection with 10 % packet loss", seconds),
                Quantity("slow", "detection with a fifth of the nodes slow", seconds), Quantity("sent", "gossip per second", octets))),
-        Table("Large clusters, simulated", "bench/cluster/run --sizes 1000,10000 --variants ours --scenarios steady,crash,restart --samples 20",
+        Table("Large clusters, simulated", "bench/cluster/run --sizes 1000 --variants ours --scenarios steady,crash,restart --samples 20",
               "Each cluster starts formed. In the restart, half of the nodes are killed, and start 2 s later with empty tables and three seeds. "
               "The simulated network has no limit of bandwidth, and simulated nodes take no time to compute. "
-              "CPU time is real, on a shared Xeon at 2 GHz, for the busiest of eight nodes, two of them seeds. "
+              "CPU time is real, for the busiest of eight nodes, two of them seeds. "
               "It covers the gossip code, and a director's choice of workers for one route. "
               "It leaves out the event loop of `rpcnet-control`, its messages to the lcores, its log and `cluster.state_file`, and QUIC in the data plane.",
               "nodes", large, {"ours": "rpcnet"}, {},
@@ -160,7 +146,6 @@ def simulated_tables() -> list[Table]:
 
 JOB_WAYS = {"direct": "rpcnet", "forwarded": "with a director"}
 JOB_PEERS = {"grpcio": "grpcio", "haproxy": "HAProxy", "haproxy-tuned": "HAProxy, tuned"}
-LONG_JOBS = "bench/overload --job-ms 300 --seconds 6 --rounds 1 --only forwarded --only haproxy-tuned"
 
 
 def job_cases() -> Cases:
@@ -209,8 +194,6 @@ def job_tables() -> list[Table]:
                   Quantity("failure_ms", "mean time until a call fails", "{:.0f} ms".format), Quantity("succeeded_pct", "calls that succeed", "{:.1f} %".format, True),
                   Quantity("client_lag_ms", "longest delay of the client itself", "{:.0f} ms".format, compared=False))
     return [Table("Slow handlers under overload", "bench/overload", method, "load", by_load("jobs.json"), JOB_WAYS, JOB_PEERS, quantities),
-            Table("Jobs of more than half their deadline", LONG_JOBS, "The same with jobs of 300 ms, and a `timeout queue` of 133 ms.", "load",
-                  by_load("long-jobs.json"), {"forwarded": JOB_WAYS["forwarded"]}, {"haproxy-tuned": JOB_PEERS["haproxy-tuned"]}, quantities[:2]),
             attach_table()]
 
 

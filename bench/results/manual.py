@@ -4,13 +4,11 @@ from dataclasses import replace
 
 import further_tables
 import run_tables
-from figures import count, markdown, spread
+from figures import count, markdown, spread, was_idle
 from layout import MADE_BY, link, listed, loss_table, section
 from stored import EARLIER, HERE, Run, Table, read
 from summary import GUIDE, first_screen
 from targets import WAYS, claims
-
-IDLE_LOAD = 0.5  # the highest load average of a machine without other work
 
 
 def machine(run: Run) -> str:
@@ -42,10 +40,11 @@ def guide_table(run: Run) -> str:
 
 
 def conditions(run: Run) -> str:
-    load = run["load_average_before"]
-    state = f"It was otherwise idle, with a load average of {load:.1f} before the run." if load <= IDLE_LOAD else f"Its load average before the run was {load:.1f}."
+    most = max((len(rounds) for cases in run["rounds_of"].values() for ways in cases.values() for rounds in ways.values()), default=0)
+    more = f" Where a target depends on a small difference, its servers have up to {most} rounds, some of them shorter." if most > run["rounds"] else ""
     return (f"The run is of commit {run['commit']} and of {run['date']}, and has {run['rounds']} rounds of {run['seconds']:g} s for each figure. Loads with few calls, "
-            f"many clients or a long link have rounds of up to six times that length. The machine is virtual, with {machine(run)}. {state}")
+            f"many clients or a long link have longer rounds.{more} The machine is virtual, with {machine(run)}. "
+            f"It {'was otherwise idle' if was_idle(run) else 'had other work'} when the run began.")
 
 
 def cipher_limit(run: Run) -> str:
@@ -121,32 +120,28 @@ The servers take turns within each round. A cell shows the median of the rounds,
 
 # ---- the further benchmarks ----
 
-SIMULATIONS = (("farm.json", "bench/micro/balance_farm"), ("directors.json", "bench/micro/balance_farm --directors 16"), ("cluster.jsonl", "bench/cluster/run"))
-
 
 def further_runs() -> Iterator[list[str]]:
-    files = {**{part.file: part.command for part in further_tables.OWN_PARTS}, "jobs.json": "bench/overload", "long-jobs.json": further_tables.LONG_JOBS,
-             "attach.json": "bench/attach", "embeddings.json": "bench/embeddings", "ports.json": "bench/ports"}
+    files = {**{part.file: part.command for part in further_tables.OWN_PARTS}, "jobs.json": "bench/overload",
+             "attach.json": "bench/attach", "embeddings.json": "bench/embeddings", "ports.json": "bench/ports", "simulations.json": "bench/results/remake simulations"}
     for name, command in files.items():
         if (HERE / name).exists():
             run = read(name)
             rounds = f"{run['rounds']} of {run['seconds']:g} s" if "seconds" in run else str(run["rounds"])
-            yield [f"`{command}`", run["commit"], run["date"], machine(run), rounds, f"{run['load_average_before']:.1f}"]
-    for name, command in SIMULATIONS:
-        yield [f"`{command}`", further_tables.stored_by(name), "", "simulated: the same on every machine", "1", ""]
+            yield [f"`{command}`", run["commit"], run["date"], machine(run), rounds, "idle" if was_idle(run) else "had other work"]
 
 
 def further_page() -> str:
     tables = further_tables.tables()
     sections = "\n".join(map(section, tables))
-    runs = (read(part.file) for part in further_tables.OWN_PARTS)
+    runs = (read(file) for file in dict.fromkeys(part.file for part in further_tables.OWN_PARTS))
     left_out = "\n".join(item for run in runs if {"left_out", "medians"} <= run.keys() for item in gaps(run))
     left_out += "\n\n" if left_out else ""
     return f"""# Further benchmarks
 
 {MADE_BY}
 
-This page has the measurements that are not part of [the main run](benchmarks.md): libraries, overload, port drivers and simulations. Each comes from a run of its own, with the commit and machine that [Runs](#runs) names, and includes no later change. That table also shows which ran beside other work. So compare figures only within one table. The terms are those of [the main run's method](benchmarks.md#method).
+This page has the measurements that are not part of [the main run](benchmarks.md): libraries, overload, port drivers and simulations. Each comes from a run of its own, with the commit and machine that [Runs](#runs) names. So compare figures only within one table. The terms are those of [the main run's method](benchmarks.md#method).
 
 ## What falls short
 
@@ -154,9 +149,9 @@ This page has the measurements that are not part of [the main run](benchmarks.md
 
 ## Runs
 
-A load average above {IDLE_LOAD} means that the machine had other work. For the simulations, the commit is the one that stored their results.
+`bench/results/remake` repeats these runs. Except for CPU time, the results of a simulation are the same on every machine.
 
-{markdown(["program", "commit", "date", "machine", "rounds", "load average before"], further_runs())}
+{markdown(["program", "commit", "date", "machine", "rounds", "the machine before the run"], further_runs())}
 
 {left_out}## Results
 

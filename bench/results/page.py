@@ -4,7 +4,7 @@ from pathlib import Path
 
 import gossip
 from charts import lines, short, short_time
-from figures import Figure, count, spread, time_of
+from figures import Figure, count, spread, time_of, was_idle
 from targets import PATH_PEERS, PROXIES, WAYS, claims, octets, of_run, percent, times
 
 NAMES = {"node": "this node", "published": "Rust crate", "s2n-quic": "s2n-quic alone", "grpc": "gRPC C++, TLS", "forwarded": "through our director", "quic": "QUIC and TLS",
@@ -145,7 +145,7 @@ def conditions(found):
     load = found["load_average_before"]
     text = (f'Commit {found["commit"]}, {found["date"]}, {found["cores"]} cores of {found["cpu"]}, Linux {found["kernel"]}. '
             + (f'Medians of {found["rounds"]} rounds' if found["rounds"] > 1 else "One round") + f' of {found["seconds"]:g} s, with the lowest and the highest; servers took turns.')
-    busy = f'<p class="busy">Other work was running on this machine (load average {load:.1f}): compare the figures only with each other.</p>' if load > 0.5 else ""
+    busy = f'<p class="busy">Other work was running on this machine (load average {load:.1f}): compare the figures only with each other.</p>' if not was_idle(found) else ""
     return f"<p>{escape(text)}</p>{busy}"
 
 

@@ -40,7 +40,7 @@ def busy_slope(run: Run) -> str:
 
 
 def path_tables(run: Run) -> list[Table]:
-    beside_others = {case: ways for case, ways in cases_of(run, "path").items() if ways.keys() & {*PROXIES, "in memory"}}
+    beside_others = {case: ways for case, ways in cases_of(run, "path").items() if ways.keys() & PROXIES.keys() and case.endswith("KB")}
     return [
         table(run, "path", "Whole path", "A client calls a director, which forwards each call to a worker, where an application in C returns the payload. "
               "The director has one core. The client, the workers and their applications share the other, which limits the rate. One client is `librpcnet` "
@@ -62,12 +62,12 @@ def path_tables(run: Run) -> list[Table]:
               peers=EARLIER, across=True),
         table(run, "path", "Director beside proxies", "HAProxy and nginx take the director's place under the same loads, with one thread. They forward HTTP/2 with "
               "AES-128-GCM on both sides, from h2load to nghttpd. They also parse HTTP headers, and nginx needs a connection for each open call, so the figures "
-              "compare whole stacks. CPU time is that of the director or proxy alone. The director in memory runs without kernel and driver. "
-              "Tuned HAProxy has `tune.bufsize 131072`, `tune.h2.max-frame-size 65536` and `tune.h2.initial-window-size 1048576`. That helps large calls and hurts small ones, "
+              "compare whole stacks. CPU time is that of the director or proxy alone. "
+              "Tuned HAProxy has `tune.bufsize 131072`, `tune.h2.max-frame-size 65536` and `tune.h2.initial-window-size 1048576`. That suits large calls only, "
               "so the better configuration counts. nginx has its default buffers.", PATH_CASE,
               (PER_CPU, Quantity("director_us", "CPU time for a call", time_of, compared=False),
                Quantity("director_user_us", "of that in user space", time_of, compared=False), WALL_RATE),
-              {**NODE, **DIRECTOR_TICK, "in memory": "rpcnet in memory"}, PROXIES, beside_others),
+              NODE, PROXIES, beside_others),
         table(run, "slow_worker", "A slow application", "On the whole path, the application of one of three workers blocks for 5 ms in each call. "
               "An open load offers 5,000 calls a second, evenly or in a burst every 2 ms.", "calls come", (WALL_RATE, P50, TAIL), peers=EARLIER, across=True),
     ]
@@ -95,9 +95,10 @@ def direct_tables(run: Run) -> list[Table]:
               "state. The warm-up leaves out the first seconds, in which a new node is slow if all 10,000 clients begin at once." + busy_slope(run), "clients",
               (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, MEMORY, Quantity("heap_bytes_each", "heap of a connection", octets), CLIENT_BUSY), peers={**CRATE, "s2n-quic": "s2n-quic"}),
         table(run, "handshakes", "Handshakes", "The client opens and closes connections, each with a full TLS handshake.", "at a time", CLOSED_LOOP, peers=CRATE),
-        table(run, "memory", "Memory", "The proportional set size of all server processes: after the start, and for each of 3,000 idle connections. "
-              "The idle connections are measured once, as the mean over the 10 s between two keep-alives, and that figure includes fixed costs. "
-              "A further idle connection is the slope between a server with 1,000 and one with 3,000, measured in each round.", "state", (MEMORY,), peers=CRATE),
+        table(run, "memory", "Memory", "The proportional set size of all server processes: after the start, and for each further idle connection. "
+              "That is the slope between a server with 1,000 and one with 3,000, so it has no fixed costs. Each round has its own pair of servers, "
+              "and takes the mean over the 10 s between two keep-alives.", "state", (MEMORY,), peers=CRATE,
+              cases={case: ways for case, ways in cases_of(run, "memory").items() if case != "idle connection"}),
     ]
 
 
@@ -112,14 +113,16 @@ def link_tables(run: Run) -> list[Table]:
               (LINK_SHARE, Quantity("dropped_pct", "frames that the link's queue drops", percent, compared=False)),
               {**ours, "forwarded": "rpcnet, forwarded"}, {"grpc": "gRPC", "grpc, bbr": "gRPC with BBR"}, streams),
         table(run, "links", "Small calls on a lossy link", "The link has a round trip of 20 ms and 50 Mbit/s, and an application answers. Lone calls come from 16 connections "
-              "with one call in flight each. The 1,000 calls a second are an open load on one connection.", "load",
-              (WALL_RATE, P50, TAIL), ours, {"grpc": "gRPC"}),
+              "with one call in flight each.", "load",
+              (WALL_RATE, P50, TAIL), ours, {"grpc": "gRPC"}, {case: ways for case, ways in cases_of(run, "links").items() if case.endswith("lone calls")}),
     ]
 
 
 def cluster_tables(run: Run) -> list[Table]:
     lcores = cases_of(run, "lcores")
     rows = {title: {**lcores[case], "node": lcores[case][who]} for (case, who), title in LCORE_ROWS.items() if who in lcores.get(case, {})}
+    if earlier := lcores.get("stop and go", {}).get("earlier, two lcores"):
+        rows.setdefault(LCORE_ROWS["stop and go", "two lcores"], {})["earlier"] = earlier
     forwarded, direct = {"forwarded": "rpcnet, forwarded"}, {"published": "Rust crate (direct)"}
     return [
         table(run, "lcores", "Several lcores", "Stop and go measures two lcores on two cores. A director is stopped while its clients and workers fill its queues. "

@@ -90,7 +90,8 @@ def link_section(run: Run) -> str:
 
     table = markdown(["calls", *(f"{role}, MTU {mtu}" for mtu in MTUS.values() for role in ROLES)],
                      [[title, *(cores(case, size, who, role) for who in MTUS for role in ROLES)] for title, case, size in LINK_LOADS])
-    source = ("[on virtio](../benchmarks.md#whole-path-with-the-kernel-bypassed), with the kernel bypassed." if part == "bypassed" else
+    source = ("[on virtio](../benchmarks.md#whole-path-with-the-kernel-bypassed), with the kernel bypassed. "
+              "That time includes polling while a node waits for the others, so a saturated node may need fewer." if part == "bypassed" else
               "[above](#size-a-cluster), which was measured over veth pairs. The cost with the kernel bypassed or at MTU 9000 is not yet measured, so plan with the columns for 1500.")
     return f"""## Cores for a link
 

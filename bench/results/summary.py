@@ -13,7 +13,7 @@ GUIDE = "The Rust crate's guide"  # a heading of the page
 GRPC = {"grpc": "gRPC"}
 STACKS = dict.fromkeys(WITH_GRPC, "HAProxy with gRPC") | dict.fromkeys(NATS, "NATS")
 HANDLERS = {**CRATE, **GRPC}
-BYPASSED, DIRECT = "Whole path with the kernel bypassed", "Direct calls to an application"
+BESIDE_PEERS, BYPASSED, DIRECT = "Whole path beside peers", "Whole path with the kernel bypassed", "Direct calls to an application"
 
 
 class Row(NamedTuple):
@@ -30,24 +30,24 @@ class Row(NamedTuple):
 
 # In the README's rows of calls, an application serves the call, and each peer is tuned and does the same work.
 ROWS = (
-    Row("Whole path", "Whole path, 1 KB, 16 in flight: calls per CPU second", "path", KILO, OF_ALL_SERVERS, STACKS, True),
-    Row("Whole path", "The same with 100 KB", "path", BULK, OF_ALL_SERVERS, STACKS, True),
-    Row("Whole path", "The same with 1,000 clients and 32 B", "path", CROWD, OF_ALL_SERVERS, STACKS, True),
+    Row(BESIDE_PEERS, "Whole path, 1 KB, 16 in flight: calls per CPU second", "path", KILO, OF_ALL_SERVERS, STACKS, True),
+    Row(BESIDE_PEERS, "The same with 10 KB", "path", "1x16, 10 KB", OF_ALL_SERVERS, STACKS, True),
+    Row(BESIDE_PEERS, "The same with 100 KB", "path", BULK, OF_ALL_SERVERS, STACKS, True),
+    Row(BESIDE_PEERS, "The same with 1,000 clients and 32 B", "path", CROWD, OF_ALL_SERVERS, STACKS, True),
     Row(BYPASSED, "Kernel bypassed (virtio), 1,000 clients: calls per CPU second", "bypassed", CROWD, OF_ALL_SERVERS, {}, True),
-    Row(BYPASSED, "The same with one client and 100 KB", "bypassed", BULK, OF_ALL_SERVERS, {}),
-    Row("Whole path", "Whole path, a lone call: median latency (range of the rounds)", "path", LONE, P50, STACKS, True),
+    Row(BYPASSED, "The same with one client and 100 KB", "bypassed", BULK, OF_ALL_SERVERS, {}, True),
+    Row(BESIDE_PEERS, "Whole path, lone calls back to back: median latency (range of the rounds)", "path", LONE, P50, STACKS, True),
     Row("Whole path", "Case study, ten workers and 1,000 clients: calls a second", "path", CROWD, RATE, {}, True, claim=180e3),
     Row("Whole path", "Case study: p99", "path", CROWD, P99, {}, True, claim=2000),
     Row(DIRECT, "Application without a director, 32 B, 64 in flight: calls per CPU second", "handlers", "64, 32 B", PER_CPU, HANDLERS, True),
-    Row(DIRECT, "The same with 100 KB, 16 in flight", "handlers", "16, 100 KB", PER_CPU, HANDLERS),
+    Row(DIRECT, "The same with 100 KB, 16 in flight", "handlers", "16, 100 KB", PER_CPU, HANDLERS, True),
     Row("Director beside proxies", "Director, 1 KB, 16 in flight: calls per CPU second", "path", KILO, PER_CPU, PROXIES),
     Row("Director beside proxies", "The same with 100 KB", "path", BULK, PER_CPU, PROXIES),
-    Row("Director beside proxies", "The same with 1,000 clients and 32 B", "path", CROWD, PER_CPU, PROXIES),
     Row("Streams on long and lossy links", "One stream at 100 ms: share of 200 Mbit/s", "links", "100 ms, down", LINK_SHARE, GRPC),
     Row("Streams on long and lossy links", "The same through a director", "links", "100 ms, down", LINK_SHARE, {"grpc": "gRPC, direct"}, who="forwarded"),
     Row("Small calls on a lossy link", "Lone calls at 2 % loss and 20 ms: p99", "links", "2 % loss, lone calls", P99, GRPC),
     Row("Memory", "Memory of a started server", "memory", "start", MEMORY, CRATE, True),
-    Row("Memory", "Memory of each further idle connection", "memory", "further idle connection", MEMORY, CRATE),
+    Row("Memory", "Memory of each further idle connection", "memory", "further idle connection", MEMORY, CRATE, True),
     Row("Handshakes", "Handshakes per CPU second", "handshakes", "16", PER_CPU, CRATE, True),
 )
 BUILT_IN_ROWS = (
@@ -97,6 +97,7 @@ def terms(run: Run) -> str:
     rate, p99 = (median(run, "guide", THOUSAND, "node", q.key) for q in (RATE, P99))
     direct = f" With direct calls to the workers' built-in echo, it reaches {count(rate)} calls a second and a p99 of {time_of(p99)}." if rate and p99 else ""
     return ("The whole path is client, director, worker and application, and the CPU time of all servers counts. Its peers are tuned HAProxy with gRPC C++ workers, and NATS. "
+            "Nodes poll for a while before they sleep and the peers do not, which favours our latency. "
             f"The case study takes the whole path, with all clients and servers on {run['cores']} cores.{direct}")
 
 
@@ -144,7 +145,7 @@ def first_screen(run: Run, tables: Sequence[Table]) -> str:
 
 {linked_table(run, ROWS)}{not_measured(run)}
 
-**The transport alone.** In these rows, one node answers with its built-in echo, while the peers run a handler. An application costs more, so a service does not get this lead.
+**The transport alone.** In these rows, one node answers with its built-in echo, while the peers run a handler. An application costs more, so do not expect these figures of a service.
 
 {linked_table(run, BUILT_IN_ROWS)}
 
@@ -155,12 +156,16 @@ def first_screen(run: Run, tables: Sequence[Table]) -> str:
 
 def memory_costs(run: Run) -> str:
     ours, theirs = busy_slope(run), median(run, "clients", "1000", "published", MEMORY.key)
-    return f"{ours} The Rust crate takes {octets(theirs)} for each of 1,000." if ours and theirs else ours
+    return f"{ours} The Rust crate takes {octets(theirs)} for each of 1,000, with its fixed costs." if ours and theirs else ours
 
 
 def lone_calls(run: Run) -> str:
     asleep, awake = (median(run, part, case, "node", P50.key) for part, case in (("load", "1000"), ("outstanding", "1")))
-    return f" A lone call to a node's built-in echo takes {time_of(asleep)} at 1,000 calls a second, and {time_of(awake)} back to back, when the node never sleeps." if asleep and awake else ""
+    theirs = [us for who in PEERS if (us := median(run, "load", "1000", who, P50.key))]
+    if not (asleep and awake and theirs):
+        return ""
+    return (f" At 1,000 calls a second, a lone call takes {time_of(asleep)} with a node's built-in echo, and {time_of(min(theirs))} with the best peer. "
+            f"Back to back, when the node never sleeps, it takes {time_of(awake)}.")
 
 
 def headline(run: Run) -> str:

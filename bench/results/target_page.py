@@ -10,6 +10,7 @@ import run_tables
 from figures import markdown, spread
 from further_tables import OWN_PARTS
 from layout import MADE_BY, link, listed, section
+from profiles import profile_table
 from stored import EARLIER, HERE, Run, read
 from targets import BASELINE, LIBRARY_TARGETS, targets
 
@@ -25,20 +26,20 @@ class Note(NamedTuple):
 
 NOTES = (
     Note("Gateway with large calls", ("bench/run --only gateway gateway at 100 KB",),
-         "No lever is known. Each byte passes a cipher three times as often as in a server of gRPC. The kernel takes 30 % of the time, the ciphers 22 % and libc 22 %."),
-    Note("Gateway with a slow client", ("bench/run --only gateway",),
+         "No lever is known. Each byte passes a cipher three times as often as in a server of gRPC. Most of the time goes to the kernel, the ciphers and copies."),
+    Note("Gateway with a slow client", tuple(f"bench/run --only gateway gateway{tick}, node and a C service, 64 small calls at a time from the client" for tick in ("", " with --tick 1ms")),
          "The client of gRPC C++ takes more time for a call than the servers, so its calls arrive a few at a time. Each such group wakes gateway, node and service in turn, "
-         "which costs about as much as a lone call. The kernel then takes 42 % of the servers' time, the node's own code 11 %, nghttp2 9 %, librpcnet 8 %, OpenSSL 7 % and the gateway's own code 5 %. "
+         "which costs about as much as a lone call. The kernel then takes the largest share of the servers' time. "
          "While the servers keep their core busy, a cheaper wake only makes the groups smaller. So the lever is to wait for larger groups, which `--tick` does. It delays calls, so it is off by default."),
     Note("Handshakes", ("bench/run --only handshakes",),
-         "No lever is known. In a profile of commit 92b97d6, OpenSSL took 36 % of the lcore's time, X25519 13 %, libc 12 % and the kernel 11 %."),
+         "No lever is known. OpenSSL takes the largest share of the lcore's time. Leaving out session tickets saves nothing."),
     Note("Ten workers", ("bench/run --only guide",), "The clients and eleven nodes share the machine's cores. No lever is known that reaches this target on two cores."),
-    Note("Client library", ("bench/run --only client librpcnet, 64",), "About half of the client's time is spent in the kernel."),
+    Note("Client library", ("bench/run --only client librpcnet, 64",), "Much of the client's time is spent in the kernel."),
     Note("Rust behind a node", ("bench/run --only rust_app",),
-         "Node and application share a core, and switch at least twice for each 64 calls. The kernel takes nearly half of the time."),
+         "Node and application share a core, and switch at least twice for each 64 calls."),
     Note("Datagrams over shared memory", ("bench/ports vhost_user, 64 B", "bench/ports vhost_user, 1,200 B"),
          "Our port copies each packet, and writes its headers and checksums."),
-    Note("A call's context", ("bench/guard/run",), "Decrypting the longer request takes nearly half of the further instructions, and reading the context over a third."),
+    Note("A call's context", ("bench/guard/run",), "Most of the further instructions decrypt the longer request, and read the context."),
 )
 Miss = tuple[str, str, str, str]  # command, what, measured, target
 
@@ -101,6 +102,14 @@ def against_earlier(run: Run) -> str:
             f"It is called by the same client as rpcnet.\n\n" + "\n".join(map(section, tables)))
 
 
+def profiles(run: Run) -> str:
+    if "profiles" not in run:
+        return ""
+    return ("\n### Profiles of this run\n\nEach is from one further round of its load. A function includes those that were inlined into it. "
+            "Copies count for libc.\n\n"
+            f"{profile_table(run['profiles'])}\n")
+
+
 def with_baseline_only(run: Run) -> Run:
     """Leaves out an earlier build of another commit, or one that was built in another way. It would meet targets too easily."""
     if Path(run["earlier"] or "").name.startswith(BASELINE[:7]) and len(set(run.get("profile_guided", {}).values())) <= 1:
@@ -123,7 +132,7 @@ def page(run: Run) -> str:
 
 This page compares the stored results with the project's own targets. [benchmarks.md](../../docs/benchmarks.md) has the method and the peers.
 
-The run of commit {run['commit']} has {len(verdicts)} targets: {listed(counts)}. A target is judged by its median, and the lowest and highest values are in parentheses. A ratio of two servers is taken within each round; other ratios have the widest spread that the rounds allow. A stretch is a harder bound that is hoped for. For an open target, no way to reach it is known. The earlier build counts only if it is `build/{BASELINE}`, and was built in the same way as rpcnet.
+The run of commit {run['commit']} has {len(verdicts)} targets: {listed(counts)}. A target is judged by its median, and the lowest and highest values are in parentheses. A ratio of two servers with equally many rounds is taken within each round; other ratios have the widest spread that the rounds allow. A stretch is a harder bound that is hoped for. For an open target, no way to reach it is known. The earlier build counts only if it is `build/{BASELINE}`, and was built in the same way as rpcnet.
 
 ## Targets that are missed
 
@@ -145,5 +154,5 @@ The libraries meet these:
 
 ## Levers and profiles
 
-The figures in this section are not of the stored runs. `bench/compare --profile` and `bench/run --only director_loads --profile` show where today's build spends its time.
-{notes}{against_earlier(run)}"""
+`bench/run --profile` and `bench/compare --profile` show where a build spends its time.
+{profiles(run)}{notes}{against_earlier(run)}"""

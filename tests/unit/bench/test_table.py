@@ -81,6 +81,7 @@ class Summary(unittest.TestCase):
 
     def test_only_an_idle_machine_is_called_idle(self):
         self.assertEqual(["otherwise idle" in manual.page(run_of({}, load_average_before=load)) for load in (0.1, 3)], [True, False])
+        self.assertEqual(["otherwise idle" in manual.page(run_of({}, load_average_before=2, busy_pct_before=pct)) for pct in (1, 50)], [True, False])
 
 
 class Sizing(unittest.TestCase):
