@@ -10,6 +10,7 @@
 #include "util/layout.h"
 
 #define NEVER_NS         UINT64_MAX
+#define QUICK_NS         UINT64_C(2000000)
 #define SUSPECTS_SKIPPED 4u /* by one pick */
 
 const struct rn_bal_strategy *const rn_bal_strategies[RN_STRATEGY_COUNT] = {
@@ -440,7 +441,7 @@ static void balance_begin(struct rn_bal *b, uint32_t idx, const struct rn_bal_as
                                .affinity = (uint16_t)(ask->affinity >> 48 ^ ask->affinity),
                                .idx = (uint16_t)idx,
                                .slot = b->slots[idx] };
-  t->may_be_slow = !may_batch(b, ask) || batch_most(b, idx, method, ask->now_ns) == 0;
+  t->may_be_slow = !may_batch(b, ask) || !batch_is_quick(b, idx, method, ask->now_ns);
   t->counted = rn_load_begin(b->load, t->slot, it->key, t->may_be_slow, &t->generation);
   if (it->open_count == 0)
     it->moved_ns = ask->now_ns;
@@ -508,7 +509,7 @@ int rn_bal_pick(struct rn_bal *b, const struct rn_bal_ask *ask, struct rn_bal_ti
     b->stats.batched++;
   } else {
     idx = m != NULL ? choose_for_method(b, m, set, ask) : choose(b, set, ask);
-    batch_begin(b, idx, ask->now_ns);
+    batch_begin(b, idx, key, ask->now_ns);
   }
   b->stats.picks++;
   b->stats.panic += b->panic;
@@ -557,7 +558,7 @@ void rn_bal_answered(struct rn_bal *b, struct rn_bal_ticket *t, uint64_t now_ns)
   const uint64_t took_ns = now_ns > t->begin_ns ? now_ns - t->begin_ns : 0;
   ewma_add(b, it, took_ns, now_ns);
   it->moved_ns = now_ns;
-  b->is_quick = b->typical_ns < (double)RN_BATCH_QUICK_NS;
+  b->is_quick = b->typical_ns < (double)QUICK_NS;
   if (t->among > 0)
     batch_answered(b, it, t, took_ns, now_ns);
   if (b->cfg.strategy->uses_reports)

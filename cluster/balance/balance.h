@@ -23,7 +23,8 @@
  *      errors in a row then gets its calls after growing pauses: it is always free, and would
  *      empty the queue
  *   7  with `batch`, a quick unary call follows the last one of the same now_ns to its worker
- *      (wait/batch.h), unless that worker has a call of any route or lcore that may be slow
+ *      (wait/batch.h), unless that worker has a call of any route or lcore that may be slow.
+ *      Under saturation it also follows a call of an earlier now_ns (wait/queueing.h)
  *
  * If rules 1 to 3 leave RN_BAL_DIVIDE_FROM workers or more, the lcores divide them, so that each
  * needs connections only to its part. A call goes outside the part only if it has no worker left

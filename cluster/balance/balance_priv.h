@@ -2,7 +2,7 @@
 #pragma once
 #include "cluster/balance/balance.h"
 #include "util/rng.h"
-#include "wait/batch.h"
+#include "wait/queueing.h"
 
 #define SET_WORDS (RN_BAL_WORKERS_MAX / 64)
 #define PAIRS     256U
@@ -45,7 +45,15 @@ struct item {
 /* batching.h: how quick a method is at a worker. */
 struct pair {
   uint64_t tag;
+  struct rn_pace pace;
+  struct rn_queueing_path path;
+};
+
+/* The same at all workers. */
+struct batching {
+  uint64_t method;
   struct rn_batch batch;
+  struct rn_queueing queueing;
 };
 
 /* weighted.c: a binary heap by turn. */
@@ -84,7 +92,7 @@ struct rn_bal {
   uint32_t cursor;
   uint64_t turn_now;               /* weighted.c: the turn of the last pick */
   double typical_ns;               /* an average answer of this route; 0: there was none */
-  uint64_t batch_ns;               /* the turn of the present batch */
+  uint64_t batch_ns;               /* the first turn of the present batch */
   uint32_t batch_idx, batch_count; /* count 0: there is none */
   struct rn_bal_stats stats;
 
@@ -99,6 +107,7 @@ struct rn_bal {
   uint16_t *ring_first;
   struct item *spare; /* second array for items: the two are swapped at each adopt */
   struct pair pairs[PAIRS];
+  struct batching batchings[PAIRS];
 };
 
 /* Calls that the worker has open over all lcores, for a strategy. */

@@ -100,19 +100,20 @@ static struct rn_limit_sample sample_of(const struct rn_entry *e) {
                                    e->desk->admission->places.p.lcores == 1 };
 }
 
-static __attribute__((noinline)) void pause_batches(const struct rn_entry *e, uint64_t now_ns) {
-  struct rn_batch *b = &e->desk->batch;
-  rn_batch_pause(b, rn_batch_slow(b, now_ns - e->placed_ns, now_ns), now_ns);
+static void learn_batches(const struct rn_entry *e, uint64_t now_ns) {
+  struct rn_desk *d = e->desk;
+  const uint64_t took_ns = now_ns - e->placed_ns;
+  if (took_ns > RN_BATCH_SLOW_NS)
+    rn_batch_slow(&d->batch, &d->pace, took_ns);
+  else if (rn_batch_answered(&d->batch, &d->pace))
+    rn_batch_end_block(&d->batch, (uint32_t)__builtin_popcountll(d->runners), now_ns);
+  rn_pace_measure(&d->pace, took_ns, e->at_runner);
 }
 
 void rn_admission_answered(struct rn_admission *a, const struct rn_entry *e) {
   struct rn_desk *d = e->desk;
-  if (e->at_runner > 0 && rn_batch_is_slow(admission_now(a) - e->placed_ns, e->at_runner))
-    pause_batches(e, admission_now(a));
-  else if (e->at_runner > 0)
-    rn_batch_answered(&d->batch, admission_now(a) - e->placed_ns, e->at_runner,
-                      d->runners != 0 ? (uint32_t)__builtin_popcountll(d->runners) : 1,
-                      admission_now(a));
+  if (e->at_runner > 0)
+    learn_batches(e, admission_now(a));
   /* Of the quick calls that end in one turn, the first stands for all. */
   if (d->freed_ns == admission_now(a) && d->freed_ns - e->placed_ns < QUICK_NS &&
       d->limit.most == 0)
@@ -129,7 +130,7 @@ void rn_admission_answered(struct rn_admission *a, const struct rn_entry *e) {
 
 void rn_admission_failed(struct rn_admission *a, const struct rn_entry *e) {
   if (admission_now(a) - e->placed_ns > RN_BATCH_SLOW_NS)
-    pause_batches(e, admission_now(a));
+    rn_batch_slow(&e->desk->batch, &e->desk->pace, admission_now(a) - e->placed_ns);
 }
 
 void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e) {

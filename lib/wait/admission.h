@@ -48,6 +48,7 @@ struct rn_desk {
   struct rn_limit limit;
   struct rn_overload overload;
   struct rn_batch batch; /* kept only while it has several runners */
+  struct rn_pace pace;   /* the same; one for all of them */
   struct rn_queue queue;
   uint64_t freed_ns; /* when its last call was answered */
   struct rn_admission *admission;

@@ -27,7 +27,7 @@ void rn_desk_serve(struct rn_desk *d, uint32_t runner, uint32_t group, uint32_t 
   d->runners |= bit_of(runner);
   d->groups[runner] = has_group ? (uint16_t)group : 0;
   d->limit.most = 0; /* it was learnt for other runners */
-  rn_batch_forget(&d->batch, admission_now(a));
+  d->batch = (struct rn_batch){ .began_ns = admission_now(a), .pause = d->batch.pause };
   if (has_group)
     a->group_places[group] = places;
   if (has_group || (group == 0 && a->runners[runner].places != 0))
@@ -100,12 +100,14 @@ static inline uint32_t choose_runner(struct rn_admission *a, const struct rn_ent
                                      uint64_t turn_ns) {
   const struct rn_desk *d = e->desk;
   const uint64_t now_ns = admission_now(a);
-  const uint32_t last = a->batch_runner, most = fewer(a->batch, rn_batch_most(&d->batch, now_ns));
-  if (most < 2 || e->is_stream || e->is_claim)
+  const uint32_t last = a->batch_runner;
+  if (a->batch < 2 || !rn_batch_is_quick(&d->batch, &d->pace, now_ns) || e->is_stream ||
+      e->is_claim)
     return least_busy(a, d, turn_ns);
-  if (a->batch_ns == now_ns && a->batch_count < most && a->runners[last].open == a->batch_count &&
-      (d->runners & a->open & bit_of(last)) != 0 && a->p.ops->sleeps(a->p.ctx, last) &&
-      can_take(a, d, last, turn_ns)) {
+  if (a->batch_ns == now_ns && a->batch_count < a->batch &&
+      rn_batch_has_room(&d->batch, &d->pace, a->batch_count) &&
+      a->runners[last].open == a->batch_count && (d->runners & a->open & bit_of(last)) != 0 &&
+      a->p.ops->sleeps(a->p.ctx, last) && can_take(a, d, last, turn_ns)) {
     a->batch_count++;
     a->stats.batched++;
     return last;

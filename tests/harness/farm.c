@@ -36,6 +36,8 @@ struct farm {
   struct rn_rng rng;
   struct rn_hist latencies;
   uint64_t begin_ns, end_ns, answered, came, came_slow;
+  uint64_t core_free_ns;                 /* with wake_ns */
+  uint64_t round_ns[RN_BAL_WORKERS_MAX]; /* in_rounds: when each worker's last round begins */
 };
 
 struct farm_config farm_defaults(const struct rn_bal_strategy *strategy) {
@@ -113,6 +115,10 @@ static void step(struct farm *f) {
       answer(f, &c);
     return;
   }
+  if (c.stage == AT_WORKER && f->cfg.in_rounds) {
+    const uint64_t last_ns = f->round_ns[c.worker];
+    c.done_ns = c.done_ns > last_ns ? f->free_ns[c.worker] : last_ns;
+  }
   if (c.stage == TO_WORKER) {
     load->open_count++;
     c.until_ns = c.done_ns;
@@ -138,8 +144,18 @@ static void send_to_worker(struct farm *f, struct call *c, uint64_t now_ns) {
   for (uint32_t i = 1; i < f->cfg.threads; i++)
     free_ns = threads[i] < *free_ns ? &threads[i] : free_ns;
   uint64_t there_ns = now_ns + f->cfg.wire_ns;
-  double mean_ns = (double)f->cfg.service_ns * (c->worker < f->cfg.slow_workers ? f->cfg.slow : 1);
-  *free_ns = (*free_ns > there_ns ? *free_ns : there_ns) + around(f, mean_ns);
+  const bool is_slow = c->worker < f->cfg.slow_workers && now_ns >= f->cfg.slow_from_ns;
+  uint64_t job_ns = around(f, (double)f->cfg.service_ns * (is_slow ? f->cfg.slow : 1));
+  if (f->cfg.miss_one_in != 0 && rn_rng_below(&f->rng, f->cfg.miss_one_in) == 0)
+    job_ns += f->cfg.miss_ns;
+  if (f->cfg.wake_ns != 0 && *free_ns < there_ns) {
+    f->core_free_ns = (f->core_free_ns > there_ns ? f->core_free_ns : there_ns) + f->cfg.wake_ns;
+    *free_ns = f->core_free_ns;
+  }
+  if (f->round_ns[c->worker] < there_ns)
+    f->round_ns[c->worker] = *free_ns > there_ns ? *free_ns : there_ns;
+  f->core_free_ns += job_ns;
+  *free_ns = (*free_ns > there_ns ? *free_ns : there_ns) + job_ns;
   c->until_ns = there_ns;
   c->done_ns = *free_ns;
   push(f, c);
@@ -162,7 +178,9 @@ static void arrive(struct farm *f, uint64_t now_ns) {
   }
   struct call c = { .lcore = (uint32_t)rn_rng_below(&f->rng, f->lcores),
                     .measured = now_ns >= f->begin_ns && now_ns < f->end_ns };
-  struct rn_bal_ask ask = { .now_ns = now_ns, .affinity = rn_rng_next(&f->rng) };
+  struct rn_bal_ask ask = {
+    .now_ns = now_ns, .affinity = rn_rng_next(&f->rng), .method = "job", .method_bytes = 3
+  };
   must(rn_bal_pick(f->bal[c.lcore], &ask, &c.ticket) == RN_OK);
   c.worker = rn_bal_worker_of(f->bal[c.lcore], &c.ticket)->slot;
   f->came += c.measured;
@@ -175,6 +193,7 @@ static void open_farm(struct farm *f, const struct farm_config *cfg) {
   static char ids[RN_BAL_WORKERS_MAX][16];
   const struct rn_worker_set *pool;
   struct rn_bal_config bal = rn_bal_defaults(cfg->strategy);
+  bal.batch = cfg->batch;
   f->cfg = *cfg;
   rn_rng_init(&f->rng, cfg->seed);
   for (uint32_t i = 0; i < cfg->workers; i++) {
@@ -226,16 +245,19 @@ struct farm_result farm_run(const struct farm_config *cfg) {
   open_farm(f, cfg);
   double capacity = (cfg->workers - cfg->slow_workers + cfg->slow_workers / cfg->slow) *
                     cfg->threads * 1e9 / (double)cfg->service_ns;
-  double gap_ns = 1e9 / (capacity * cfg->load);
+  double gap_ns = 1e9 * (cfg->together > 0 ? cfg->together : 1) / (capacity * cfg->load);
   f->begin_ns = (uint64_t)(cfg->seconds * 1e8);
   f->end_ns = f->begin_ns + (uint64_t)(cfg->seconds * 1e9);
   for (uint64_t now_ns = around(f, gap_ns); now_ns < f->end_ns; now_ns += around(f, gap_ns)) {
     while (f->count > 0 && f->calls[0].until_ns <= now_ns)
       step(f);
-    arrive(f, now_ns);
+    do
+      arrive(f, now_ns);
+    while (cfg->together > 1 && rn_rng_below(&f->rng, cfg->together) != 0);
   }
   while (f->count > 0)
     step(f);
+  const struct rn_bal_stats *stats = rn_bal_stats(f->bal[0]);
   struct farm_result r = {
     .capacity_per_s = capacity,
     .offered_per_s = (double)f->came / cfg->seconds,
@@ -243,6 +265,7 @@ struct farm_result farm_run(const struct farm_config *cfg) {
     .p50_ms = (double)rn_hist_quantile(&f->latencies, 0.5) / 1e6,
     .p99_ms = (double)rn_hist_quantile(&f->latencies, 0.99) / 1e6,
     .slow_share = (double)f->came_slow / (double)f->came,
+    .batched_share = (double)stats->batched / (double)stats->picks,
   };
   close_farm(f);
   return r;

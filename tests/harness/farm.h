@@ -22,7 +22,14 @@ struct farm_config {
   /* Not 0: a tenth of the calls come in bursts of this many, each straight to a random worker. They
    * are not measured. */
   uint32_t burst;
-  bool mute; /* the workers send no load reports */
+  bool mute;            /* the workers send no load reports */
+  uint8_t batch;        /* as in rn_bal_config */
+  uint32_t together;    /* calls that arrive in one turn, on average; 0: one */
+  uint64_t wake_ns;     /* not 0: the workers share one core, and each switch takes this long */
+  uint32_t miss_one_in; /* not 0: one call in so many takes miss_ns more */
+  uint64_t miss_ns;
+  bool in_rounds; /* a worker with one thread serves all calls that wait, and then answers them */
+  uint64_t slow_from_ns; /* until then the slow workers are as quick as the others */
   uint64_t seed;
 };
 
@@ -31,7 +38,8 @@ struct farm_result {
   double answered_per_s; /* within the time measured */
   /* Latency of the calls that arrived in the measured time, even if they were answered later. */
   double p50_ms, p99_ms;
-  double slow_share; /* share of these calls that went to slow workers */
+  double slow_share;    /* share of these calls that went to slow workers */
+  double batched_share; /* of the first lcore's calls: those that followed another */
 };
 
 /* Five workers that take 1 ms for a call, one director, 50 us on the wire, 20 s. */

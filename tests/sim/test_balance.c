@@ -102,6 +102,57 @@ static void load_reports_reveal_the_bursts_of_other_callers(void **state) {
   assert_true(without_ms < mean_p99_ms(cfg, &rn_bal_p2c_ewma));
 }
 
+/* Ten workers without load reports, as Rust workers are, and 50,000 calls in small bursts. */
+static struct farm_config in_bursts(uint64_t service_ns, double load) {
+  struct farm_config cfg = farm_defaults(&rn_bal_least_connections);
+  cfg.workers = 10;
+  cfg.mute = true;
+  cfg.batch = 64;
+  cfg.together = 4;
+  cfg.service_ns = service_ns;
+  cfg.load = load;
+  cfg.seconds = 5e-6 * (double)service_ns / load;
+  return cfg;
+}
+
+static void jobs_get_no_batches_however_long_they_queue(void **state) {
+  (void)state;
+  struct farm_config cfg = in_bursts(100000000, 0.95);
+  assert_true(farm_run(&cfg).batched_share == 0);
+  cfg.threads = 8;
+  cfg.seconds /= 8;
+  assert_true(farm_run(&cfg).batched_share == 0);
+}
+
+static void batches_keep_slow_calls_out_of_the_p99(void **state) {
+  (void)state;
+  struct farm_config misses = in_bursts(5000, 0.02), turns_slow = misses;
+  misses.miss_one_in = 1000;
+  misses.miss_ns = 5000000;
+  assert_true(farm_run(&misses).p99_ms < 0.25);
+  turns_slow.slow = 1000;
+  turns_slow.slow_from_ns = 500000000;
+  assert_true(farm_run(&turns_slow).p99_ms < 0.25);
+}
+
+static void batches_relieve_a_core_that_wakes_saturate(void **state) {
+  (void)state;
+  struct farm_config cfg = in_bursts(3000, 0.012);
+  cfg.wake_ns = 150000;
+  const struct farm_result r = farm_run(&cfg);
+  cfg.batch = 1;
+  assert_true(r.p50_ms < 0.6 * farm_run(&cfg).p50_ms);
+}
+
+static void batches_do_not_feed_on_their_own_delay(void **state) {
+  (void)state;
+  struct farm_config cfg = in_bursts(200000, 0.8);
+  cfg.in_rounds = true;
+  const double ms = farm_run(&cfg).p99_ms;
+  cfg.batch = 1;
+  assert_true(ms < farm_run(&cfg).p99_ms + 1.5);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(the_same_seed_gives_the_same_figures),
@@ -110,6 +161,10 @@ int main(void) {
     cmocka_unit_test(no_strategy_is_much_worse_than_round_robin_with_equal_workers),
     cmocka_unit_test(least_load_shortens_the_tail_of_16_directors),
     cmocka_unit_test(load_reports_reveal_the_bursts_of_other_callers),
+    cmocka_unit_test(jobs_get_no_batches_however_long_they_queue),
+    cmocka_unit_test(batches_keep_slow_calls_out_of_the_p99),
+    cmocka_unit_test(batches_relieve_a_core_that_wakes_saturate),
+    cmocka_unit_test(batches_do_not_feed_on_their_own_delay),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -184,5 +184,5 @@ TEST(neither_a_short_stall_nor_a_new_thread_ends_a_pause) {
 TEST(a_slow_start_begins_no_pause) {
   begin(0);
   turn(&quick, 500000 * US);
-  assert_int_equal(calls_without_batches(), RN_BATCH_BLOCK);
+  assert_int_equal(calls_without_batches(), 2 * RN_BATCH_BLOCK); /* the first has a low rate */
 }

@@ -2,11 +2,12 @@
 #include "rn_cases.h"
 
 #include "some.h"
-#include "wait/batch.h"
+#include "wait/queueing.h"
 
 #define US      UINT64_C(1000)
 #define WORKERS 4U
 #define BURST   16U
+#define LONGEST 64U
 
 static struct some lcores[2];
 static struct some *const s = &lcores[0];
@@ -16,7 +17,7 @@ static int begin(void **state) {
   struct rn_bal_config cfg = rn_bal_defaults(&rn_bal_least_connections);
   void *shared = some_mem(rn_load_shared_bytes(2, SOME_SLOTS));
   (void)state;
-  cfg.batch = RN_BATCH_MOST;
+  cfg.batch = LONGEST;
   for (uint32_t i = 0; i < 2; i++) {
     some_on(&lcores[i], shared, 2, i, &cfg, i);
     some_adopt(&lcores[i], WORKERS, 0, NULL);
@@ -47,8 +48,8 @@ static uint64_t quickly(uint32_t worker, uint32_t nth) { return (void)worker, (5
 
 /* A turn with `count` calls. got[w] counts those of each worker. Returns the largest of these. */
 static uint32_t turn(const char *method, uint32_t count, timing *took, uint32_t got[WORKERS]) {
-  struct rn_bal_ticket t[WORKERS * BURST];
-  uint64_t took_ns[WORKERS * BURST], longest_ns = 0;
+  struct rn_bal_ticket t[WORKERS * LONGEST];
+  uint64_t took_ns[WORKERS * LONGEST], longest_ns = 0;
   uint32_t most = 0;
   memset(got, 0, WORKERS * sizeof(*got));
   for (uint32_t i = 0; i < count; i++) {
@@ -129,9 +130,9 @@ TEST_WITH(a_worker_that_becomes_slow_gets_no_more_batches, begin, end) {
   teach("quick", quickly);
   while (got[0] == 0)
     turn("quick", BURST, first_slowly, got);
-  for (uint32_t i = 0; i < 20; i++) {
+  for (uint32_t i = 0; i < 300; i++) { /* through the pause, and beyond it */
     turn("quick", BURST, first_slowly, got);
-    assert_in_range(got[0], 0, 1);
+    assert_in_range(got[0], 0, BURST / WORKERS);
   }
 }
 
@@ -262,6 +263,88 @@ TEST_WITH(a_worker_that_turns_a_call_back_gets_no_batch, begin, end) {
     assert_in_range(got[full], 0, 1);
   }
 }
+
+/* ---- saturation ---- */
+
+static uint64_t queueing_ns, handler_ns;
+
+static uint64_t queued(uint32_t worker, uint32_t nth) {
+  return quickly(worker, 0) + queueing_ns + nth * handler_ns;
+}
+
+static void saturate(uint64_t queueing_us, uint64_t handler_us) {
+  uint32_t got[WORKERS];
+  handler_ns = handler_us * US;
+  queueing_ns = 0;
+  turn("quick", BURST, queued, got);
+  queueing_ns = queueing_us * US;
+  for (uint32_t i = 0; i < 100; i++)
+    turn("quick", WORKERS * LONGEST, queued, got);
+}
+
+/* Calls come one by one. Returns how many in a row go to the worker of the first. */
+static uint32_t in_a_row(uint64_t gap_ns) {
+  struct rn_bal_ticket t[LONGEST + 1];
+  uint32_t count = 0;
+  now_ns += RN_QUEUEING_OPEN_NS;
+  const uint32_t first = pick(s, "quick", &t[0]);
+  do {
+    now_ns += gap_ns;
+    assert_true(count < LONGEST);
+  } while (pick(s, "quick", &t[++count]) == first);
+  now_ns += queued(first, count);
+  for (uint32_t i = 0; i <= count; i++)
+    rn_bal_done(s->b, &t[i], RN_BAL_GOOD, now_ns);
+  return count;
+}
+
+TEST_WITH(a_batch_takes_later_calls_only_while_calls_queue, begin, end) {
+  saturate(1000, 1);
+  assert_in_range(in_a_row(US), RN_BATCH_MOST + 1, LONGEST);
+  assert_int_equal(in_a_row(RN_QUEUEING_OPEN_NS / 4), 5);
+  teach("quick", quickly);
+  assert_int_equal(in_a_row(US), 1);
+}
+
+TEST_WITH(a_long_queue_is_no_slow_method, begin, end) {
+  saturate(20000, 1);
+  assert_in_range(in_a_row(US), RN_QUEUEING_CALLS, LONGEST);
+}
+
+TEST_WITH(a_queue_for_handlers_that_take_time_is_no_saturation, begin, end) {
+  saturate(2000, 100);
+  assert_int_equal(in_a_row(US), 1);
+}
+
+TEST_WITH(a_long_path_is_no_saturation, begin, end) {
+  uint32_t got[WORKERS];
+  for (uint32_t i = 0; i < 100; i++)
+    turn("quick", WORKERS * LONGEST, side_by_side, got);
+  assert_int_equal(in_a_row(US), 1);
+}
+
+TEST_WITH(a_miss_pauses_a_saturated_method_and_a_stall_does_not, begin, end) {
+  uint32_t got[WORKERS];
+  saturate(2000, 1);
+  turn("quick", BURST, all_stalled, got);
+  assert_true(in_a_row(US) > RN_BATCH_MOST);
+  turn_with_a_miss(RN_BAL_GOOD);
+  assert_int_equal(in_a_row(US), 1);
+}
+
+TEST_WITH(a_worker_that_was_slow_gets_its_share_again, begin, end) {
+  uint32_t got[WORKERS], first = 0;
+  teach("quick", quickly);
+  batched_beside_a_slow_worker(3 * SECOND);
+  batched_of(2000);
+  for (uint32_t i = 0; i < WORKERS; i++) {
+    turn("quick", BURST, quickly, got);
+    first += got[0];
+  }
+  assert_int_equal(first, BURST);
+}
+
+/* ---- other lcores ---- */
 
 TEST_WITH(quick_routes_read_other_lcores_once_in_an_epoch, begin, end) {
   struct rn_bal_ticket t;
