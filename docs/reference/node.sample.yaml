@@ -506,7 +506,7 @@ director:
   #     try_timeout: none
   #     max_in_flight: 12000
   #     max_per_worker: unlimited
-  #     batch: 16
+  #     batch: 64
   #     hedge: none
   #     call_all: false
 
