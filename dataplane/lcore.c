@@ -333,10 +333,12 @@ static size_t lcore_receive(struct rn_lcore *lc) {
   lcore_feed(lc, dgrams, n);
   rn_link_rx_done(lc->link);
   spent(lc, RN_TURN_QUIC, frames);
-  if (n > 0 && lc->port->driver->sends_are_dear)
+  if (n > 0 && lc->port->driver->sends_are_dear) {
     rn_gather_came(&lc->gather, lc->now_ns, lc->turns.mark_ns, dgrams[n - 1].len);
-  else
+    rn_gather_weigh(&lc->gather, dgrams, n);
+  } else {
     rn_gather_none(&lc->gather, lc->now_ns);
+  }
   return frames;
 }
 
@@ -384,6 +386,7 @@ static size_t lcore_send(struct rn_lcore *lc, size_t work) {
     rn_quic_close_all(lc->quic, lc->now_ns, SHUTDOWN_CODE);
   const size_t n = rn_quic_tx_pending(lc->quic) ? write_datagrams(lc) : 0;
   rn_link_flush(lc->link, lc->now_ns);
+  rn_gather_sent(&lc->gather);
   spent(lc, RN_TURN_TX, work + n);
   rn_tracer_sent(&lc->tracer, lc->unsent_ns);
   return n;
@@ -401,7 +404,7 @@ static size_t turn_modules(struct rn_lcore *lc) {
 static bool sends_now(struct rn_lcore *lc) {
   const bool handed_over = lc->hands_over;
   lc->hands_over = false;
-  if (rn_gather_waits(&lc->gather, rn_quic_tx_pending(lc->quic)))
+  if (lc->gather.reads_on || rn_gather_waits(&lc->gather, rn_quic_tx_pending(lc->quic)))
     return false;
   lc->hands_over = lc->modules.awaits_process && !handed_over &&
                    lc->topo->config.lcores.idle != RN_CONFIG_IDLE_SPIN &&
@@ -413,7 +416,7 @@ static bool sends_now(struct rn_lcore *lc) {
 /* True when there was work. */
 static bool lcore_turn(struct rn_lcore *lc) {
   rn_turns_begin(&lc->turns, lc->now_ns, lc->blind_ns);
-  if (!lc->gather.waits && !lc->hands_over)
+  if (!lc->gather.waits && !lc->gather.reads_on && !lc->hands_over)
     lc->unsent_ns = lc->now_ns;
   size_t work = lcore_receive(lc);
   work += spent(lc, RN_TURN_QUIC, receive_handed_over(lc));

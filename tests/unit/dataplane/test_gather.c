@@ -3,6 +3,7 @@
 #include "rn_test.h"
 
 #include "dataplane/gather.h"
+#include "quic/quic.h"
 
 #define LOOK_NS   100u  /* a turn that finds nothing */
 #define HANDLE_NS 1000u /* a turn that finds datagrams */
@@ -109,6 +110,35 @@ static void what_becomes_ready_later_goes_at_once(void **state) {
   assert_false(rn_gather_waits(&l.g, true));
 }
 
+static bool reads_on(struct rn_gather *g, size_t count, uint32_t bytes) {
+  struct rn_dgram d[64];
+  for (size_t i = 0; i < count; i++)
+    d[i] = (struct rn_dgram){ .len = bytes };
+  rn_gather_weigh(g, d, count);
+  return g->reads_on;
+}
+
+static void bulk_is_read_on_until_a_turn_finds_less(void **state) {
+  (void)state;
+  struct rn_gather g = { 0 };
+  assert_false(reads_on(&g, 64, 1100));
+  assert_true(reads_on(&g, 15, FULL));
+  assert_false(reads_on(&g, 14, FULL));
+  assert_true(reads_on(&g, 3, 8900));
+  rn_gather_none(&g, 0);
+  assert_false(g.reads_on);
+}
+
+static void endless_bulk_does_not_hold_answers_back(void **state) {
+  (void)state;
+  struct rn_gather g = { 0 };
+  for (int sends = 0; sends < 2; sends++) {
+    for (int turn = 0; turn < 6; turn++) /* the lcore may have another reason not to send */
+      assert_int_equal(reads_on(&g, 44, FULL), turn < 4);
+    rn_gather_sent(&g);
+  }
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_burst_is_answered_by_one_send),
@@ -117,6 +147,8 @@ int main(void) {
     cmocka_unit_test(datagrams_that_are_far_apart_are_not_waited_for),
     cmocka_unit_test(a_flood_does_not_hold_answers_back),
     cmocka_unit_test(what_becomes_ready_later_goes_at_once),
+    cmocka_unit_test(bulk_is_read_on_until_a_turn_finds_less),
+    cmocka_unit_test(endless_bulk_does_not_hold_answers_back),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
