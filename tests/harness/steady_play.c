@@ -24,6 +24,7 @@ struct exchange {
   struct play *play;
   struct rn_rpc_client_call *call; /* NULL: it is over */
   size_t from, len, items;         /* it sends pattern[from..from + len), as each of its items */
+  size_t unsent;                   /* items that wait for room in the stream's queue */
   unsigned int again;              /* calls that follow this one */
   bool cancelled, streaming;
 };
@@ -122,9 +123,20 @@ static void start_series(struct play *p, uint8_t a, uint8_t b) {
   }
 }
 
+static void send_items(void *user, struct rn_rpc_client_call *call) {
+  struct exchange *x = user;
+  while (x->unsent > 0 && rn_rpc_client_send(call, pattern + x->from, x->len) == RN_OK) {
+    x->items++;
+    if (--x->unsent == 0)
+      rn_rpc_client_send_end(call);
+  }
+}
+
 /* Small items make packets of many segments. */
 static void start_stream(struct play *p, uint8_t a, uint8_t b) {
-  static const struct rn_rpc_stream_events events = { .item = on_item, .done = on_done };
+  static const struct rn_rpc_stream_events events = { .item = on_item,
+                                                      .writable = send_items,
+                                                      .done = on_done };
   struct rpc_peer *client = &p->peers[CLIENT];
   struct exchange *x = new_exchange(p, b, 1 + (size_t)a * 12);
   x->streaming = true;
@@ -132,9 +144,8 @@ static void start_stream(struct play *p, uint8_t a, uint8_t b) {
                            &x->call) != RN_OK)
     return;
   p->open++;
-  while (x->items < ITEMS && rn_rpc_client_send(x->call, pattern + x->from, x->len) == RN_OK)
-    x->items++;
-  rn_rpc_client_send_end(x->call);
+  x->unsent = ITEMS;
+  send_items(x, x->call);
 }
 
 static void cancel(struct play *p, uint8_t a, uint8_t b) {
@@ -197,6 +208,15 @@ static void wear_key(struct play *p, struct rn_quic_conn *c, unsigned int left) 
   p->counts.key_updates++;
 }
 
+/* A packet with the current keys must be acknowledged first: RFC 9001 section 6.1. ngtcp2 does not
+ * check that after an update by the peer. */
+static void update_keys(struct play *p, struct rn_quic_conn *c) {
+  if (p->worn || !conn_awake(c) ||
+      c->ng->pktns.rtb.largest_acked_tx_pkt_num < c->ng->pktns.crypto.tx.ckm->pkt_num)
+    return;
+  p->counts.key_updates += rn_quic_conn_update_keys(c, net_now(p->net)) == RN_OK;
+}
+
 static void move(struct play *p, uint8_t a) {
   struct rpc_peer *client = &p->peers[CLIENT];
   struct rn_addr to = client->host->addr;
@@ -234,8 +254,7 @@ static void take_step(struct play *p, enum step kind, uint8_t a, uint8_t b) {
   } else if (kind == KEYS && a >= 192 && p->counts.key_updates == 0) {
     wear_key(p, one->base.conn, a - 191u);
   } else if (kind == KEYS) {
-    p->counts.key_updates +=
-        !p->worn && rn_quic_conn_update_keys(one->base.conn, net_now(p->net)) == RN_OK;
+    update_keys(p, one->base.conn);
   } else if (kind == MOVE) {
     move(p, a);
   } else if (kind == MTU) {
@@ -300,6 +319,7 @@ static void begin(struct play *p, const uint8_t head[STEADY_PLAY_HEAD_BYTES], bo
     cfg->max_udp_payload = payloads[head[3] % 4];
     if (head[2] >= 128) /* so that writers wait for acknowledgements */
       cfg->send_bytes = 32768;
+    cfg->max_stream_bandwidth = head[3] >= 240 ? 2000000 : 0;
     cfg->pmtud = true;
     cfg->keep_alive_ns = side == CLIENT ? 100 * MS : 0; /* so that a server learns a new address */
     peer->hides_pieces = true;

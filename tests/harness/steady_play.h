@@ -4,7 +4,8 @@
  * Any bytes are a script. The first six choose the congestion controller, the windows, the size of
  * datagrams and the network. Each further three are one step: a call, a series of small calls, a
  * stream, a cancellation, a key update or a key that wears out, a change of address, a new path
- * MTU, a change in the frames of one packet, a sender that ignores flow control, a blackout, or a pause. */
+ * MTU, a change in the frames of one packet, a sender that ignores flow control, a blackout, or a
+ * pause. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>

@@ -221,8 +221,7 @@ static ngtcp2_conn *send_runs(struct world *w) {
   ng->cstat.cwnd = 2 * sizeof(bytes);
   ng->cstat.pacing_interval_m = 1;
   w->client_host->link.loss = 1;
-  assert_int_equal(rn_quic_stream_write_ref(s, bytes, sizeof(bytes), true, NULL, NULL),
-                   RN_OK);
+  assert_int_equal(rn_quic_stream_write_ref(s, bytes, sizeof(bytes), true, NULL, NULL), RN_OK);
   run_ms(w, 10, NULL);
   assert_true(ng->cstat.bytes_in_flight > sizeof(bytes));
   assert_in_range(ng->pktns.rtb.ents.n, 1, 16);
