@@ -282,7 +282,7 @@ uint64_t rn_quic_fail_every(struct rn_quic *q, enum rn_quic_pool pool, uint32_t 
 }
 
 size_t rn_quic_give_back(struct rn_quic *q, void (*give_back)(void *mem, size_t n)) {
-  return rn_heap_give_back(q->heap, give_back);
+  return rn_heap_give_back(q->heap, give_back) + rn_aead_pool_give_back(q->aead, give_back);
 }
 
 const struct rn_quic_stats *rn_quic_stats(const struct rn_quic *q) {

@@ -7,9 +7,13 @@
 #include "quic/crypto/ciphers.h"
 #include "util/err.h"
 #include "util/layout.h"
+#include "util/list.h"
 #include "util/refuse.h"
 #include "util/require.h"
 #include "util/slab.h"
+
+#define PAGE_BYTES     4096u
+#define EXPANDED_SPARE 256u /* entries that keep their pages, beyond twice those in use */
 
 struct suite {
   enum rn_aead_suite id;
@@ -44,7 +48,7 @@ struct aead_ctx {
 /* A key of AES-GCM in the form that packets need. */
 struct expanded {
   struct aead_ctx *owner;
-  struct expanded *next_free;
+  struct rn_list node;                                /* without an owner: in expanded_free */
   struct rn_gcm_key gcm __attribute__((aligned(64))); /* as much of it as this machine needs */
 };
 
@@ -61,11 +65,12 @@ static_assert(sizeof(struct hp_ctx) == 256, "four cache lines");
 struct rn_aead_pool {
   struct rn_ciphers ciphers;
   struct rn_slab *aeads, *hps;
-  struct expanded *expanded_free;
+  struct rn_list expanded_free;
   uint8_t *expanded_mem;
   size_t expanded_stride;
   uint32_t expanded_count;
-  uint32_t expanded_fresh; /* entries from here on were never used, and their memory is untouched */
+  uint32_t expanded_used;
+  uint32_t expanded_fresh; /* entries from here on are in no list, and need no pages */
   uint32_t expanded_hand;  /* clock hand: the next entry to reuse */
   uint64_t failures;
   struct rn_refusals refusals;
@@ -104,6 +109,7 @@ int rn_aead_pool_init(void *mem, uint32_t ctx_count, struct rn_aead_pool **out) 
     .expanded_stride = expanded_stride(),
     .expanded_count = expanded_count(ctx_count),
   };
+  rn_list_init(&p->expanded_free);
   rn_slab_init(aeads, sizeof(struct aead_ctx), ctx_count, &p->aeads);
   rn_slab_init(hps, sizeof(struct hp_ctx), ctx_count, &p->hps);
   *out = p;
@@ -141,10 +147,10 @@ static int check_expanded(const struct rn_aead_pool *p) {
     RN_REQUIRE(e->owner == NULL || e->owner->expanded == e);
     used += e->owner != NULL;
   }
-  for (const struct expanded *e = p->expanded_free; e != NULL && listed <= p->expanded_count;
-       e = e->next_free)
+  for (const struct rn_list *n = p->expanded_free.next;
+       n != &p->expanded_free && listed <= p->expanded_count; n = n->next)
     listed++;
-  RN_REQUIRE(used + listed == p->expanded_fresh);
+  RN_REQUIRE(used == p->expanded_used && used + listed == p->expanded_fresh);
   return RN_OK;
 }
 
@@ -213,18 +219,26 @@ int rn_aead_hp_take(struct rn_aead_pool *p, enum rn_aead_suite suite, const uint
   return RN_OK;
 }
 
+static void drop_expanded(struct aead_ctx *c) {
+  struct rn_aead_pool *p = c->pool;
+  struct expanded *e = c->expanded;
+  if (e == NULL)
+    return;
+  c->expanded = NULL;
+  rn_ciphers_forget(p->ciphers, &e->gcm);
+  explicit_bzero(e, p->expanded_stride);
+  rn_list_push_front(&p->expanded_free, &e->node);
+  p->expanded_used--;
+}
+
+void rn_aead_ctx_rest(const ngtcp2_crypto_aead_ctx *ctx) { drop_expanded(ctx->native_handle); }
+
 void rn_aead_ctx_put(struct rn_aead_pool *p, ngtcp2_crypto_aead_ctx *ctx) {
   struct aead_ctx *c = ctx->native_handle;
   if (c == NULL)
     return;
   ctx->native_handle = NULL;
-  struct expanded *e = c->expanded;
-  if (e != NULL) {
-    rn_ciphers_forget(p->ciphers, &e->gcm);
-    explicit_bzero(e, p->expanded_stride);
-    e->next_free = p->expanded_free;
-    p->expanded_free = e;
-  }
+  drop_expanded(c);
   rn_ciphers_forget(p->ciphers, &c->key);
   explicit_bzero(c, sizeof(*c));
   rn_slab_give(p->aeads, c);
@@ -245,19 +259,34 @@ void rn_aead_hp_put(struct rn_aead_pool *p, ngtcp2_crypto_cipher_ctx *ctx) {
 /* Never fails: when all entries are in use, takes the entry of another context. That context
  * expands its key again for its next packet. */
 static struct expanded *expanded_alloc(struct rn_aead_pool *p) {
-  struct expanded *e = p->expanded_free;
-  if (e != NULL) {
-    p->expanded_free = e->next_free;
-    return e;
+  p->expanded_used++;
+  if (rn_list_empty(&p->expanded_free)) {
+    if (p->expanded_fresh < p->expanded_count)
+      return expanded_at(p, p->expanded_fresh++);
+    drop_expanded(expanded_at(p, p->expanded_hand)->owner);
+    p->expanded_hand = (p->expanded_hand + 1) % p->expanded_count;
   }
-  if (p->expanded_fresh < p->expanded_count)
-    return expanded_at(p, p->expanded_fresh++);
-  e = expanded_at(p, p->expanded_hand);
-  p->expanded_hand = (p->expanded_hand + 1) % p->expanded_count;
-  e->owner->expanded = NULL;
-  rn_ciphers_forget(p->ciphers, &e->gcm);
-  explicit_bzero(e, p->expanded_stride);
+  struct expanded *e = RN_LIST_ENTRY(p->expanded_free.next, struct expanded, node);
+  rn_list_remove(&e->node);
   return e;
+}
+
+size_t rn_aead_pool_give_back(struct rn_aead_pool *p, void (*give_back)(void *mem, size_t n)) {
+  const uint32_t had = p->expanded_fresh, keep = 2 * p->expanded_used + EXPANDED_SPARE;
+  if (had < keep + EXPANDED_SPARE)
+    return 0;
+  while (p->expanded_fresh > keep && had - p->expanded_fresh < RN_AEAD_EXPANDED_MOST) {
+    struct expanded *e = expanded_at(p, --p->expanded_fresh);
+    if (e->owner != NULL)
+      drop_expanded(e->owner);
+    rn_list_remove(&e->node);
+  }
+  uint8_t *from = (uint8_t *)expanded_at(p, p->expanded_fresh);
+  const size_t skip = -(uintptr_t)from % PAGE_BYTES;
+  const size_t bytes =
+      ((had - p->expanded_fresh) * p->expanded_stride - skip) / PAGE_BYTES * PAGE_BYTES;
+  give_back(from + skip, bytes);
+  return bytes;
 }
 
 static __attribute__((noinline)) void expand(struct aead_ctx *c) {

@@ -43,6 +43,9 @@ size_t rn_aead_pool_footprint(uint32_t ctx_count);
 int rn_aead_pool_init(void *mem, uint32_t ctx_count, struct rn_aead_pool **out);
 /* Wipes every key. NULL is fine. */
 void rn_aead_pool_fini(struct rn_aead_pool *p);
+/* Calls give_back for whole pages of expanded keys, if far fewer are in use than before. Returns
+ * their bytes. */
+size_t rn_aead_pool_give_back(struct rn_aead_pool *p, void (*give_back)(void *mem, size_t n));
 /* Contexts of both kinds taken and not given back. */
 uint32_t rn_aead_pool_in_use(const struct rn_aead_pool *p);
 /* Contexts refused. */
@@ -70,6 +73,8 @@ int rn_aead_ctx_take(struct rn_aead_pool *p, enum rn_aead_suite suite, const uin
                      ngtcp2_crypto_aead_ctx *out);
 int rn_aead_hp_take(struct rn_aead_pool *p, enum rn_aead_suite suite, const uint8_t *key,
                     ngtcp2_crypto_cipher_ctx *out);
+/* Frees the expanded key of a context that is idle. Its next packet expands the key again. */
+void rn_aead_ctx_rest(const ngtcp2_crypto_aead_ctx *ctx);
 /* Wipe and give back. A context without native_handle is fine; it is left without one. */
 void rn_aead_ctx_put(struct rn_aead_pool *p, ngtcp2_crypto_aead_ctx *ctx);
 void rn_aead_hp_put(struct rn_aead_pool *p, ngtcp2_crypto_cipher_ctx *ctx);

@@ -14,8 +14,10 @@
  *
  * A packed block is a sequence of codes, each with the bytes that belong to it:
  *
- *   0..127           a run of code + 1 zero words
- *   kind + 0..8      a word, and how many of its lowest bytes follow */
+ *   0..63            a run of code + 1 zero words
+ *   kind + 0..8      a word, and how many of its lowest bytes follow
+ *
+ * Addresses and times resemble earlier ones, so only the bytes in which they differ are kept. */
 #include "quic/quirks/brief.h"
 
 #include <string.h>
@@ -33,20 +35,41 @@
 #define BLOCK_HEAD_BYTES 16u    /* of conn_mem.c */
 
 enum kind {
-  PLAIN = 0x80,
-  INVERTED = 0x90, /* most large numbers of ngtcp2 are -1 */
-  POINTER = 0xa0,  /* part << 16 | offset in it */
+  PLAIN = 0x40,
+  INVERTED = 0x50, /* most large numbers of ngtcp2 are -1 */
+  POINTER = 0x60,  /* part << 16 | offset in it, XOR the last such value */
+  SIMILAR = 0x70,  /* plus 16 i: XOR history.words[i] */
 };
 #define KIND_MASK 0xf0u
+#define RECENT    ((0x100u - SIMILAR) >> 4)
+
+/* What both packing and unpacking remember of the words so far. */
+struct history {
+  uint64_t pointer;
+  uint64_t words[RECENT];
+  uint32_t oldest;
+};
+
+/* Smaller words gain nothing. Larger ones are random, such as keys. */
+static bool is_address_or_time(uint64_t word) { return word >> 24 != 0 && word >> 56 == 0; }
+
+/* kept: the bytes that follow the word's code; 0: the word is known already. */
+static void remember(struct history *h, uint64_t word, uint64_t kept) {
+  if (kept != 0 && is_address_or_time(word)) {
+    h->words[h->oldest] = word;
+    h->oldest = (h->oldest + 1) % RECENT;
+  }
+}
 
 struct packed {
   ngtcp2_conn_info info; /* answers conn_info while the connection is packed */
   uint64_t streams_left;
   uint64_t ends_ns; /* when the idle timeout ends the connection */
   uint32_t parts;
-  uint16_t words[PARTS_MOST]; /* of each part */
-  uint8_t codes[];            /* plus 8 spare bytes, because words are read whole */
+  uint16_t words[]; /* of each part; then the codes, and 8 spare bytes, as words are read whole */
 };
+
+static uint8_t *codes_of(struct packed *p) { return (uint8_t *)&p->words[p->parts]; }
 
 /* ---- where ngtcp2 has pointers ---- */
 
@@ -134,6 +157,7 @@ struct packer {
   uint64_t low, high; /* all parts lie between these addresses */
   const ngtcp2_conn *ng;
   struct pointer_map map;
+  struct history history;
   uint8_t *at;
   uint8_t codes[PACKED_MOST];
 };
@@ -182,11 +206,24 @@ static bool may_point(const struct packer *k, const struct part *p, size_t i) {
   return i < (2 * sizeof(ngtcp2_memblock_hd) + sizeof(ngtcp2_ksl_blk)) / 8;
 }
 
-static void put(struct packer *k, enum kind kind, uint64_t v) {
+static void put(struct packer *k, unsigned int kind, uint64_t v) {
   const unsigned int bytes = v == 0 ? 0 : 8 - (unsigned int)__builtin_clzll(v) / 8;
   *k->at = (uint8_t)(kind | bytes);
   memcpy(k->at + 1, &v, 8);
   k->at += 1 + bytes;
+}
+
+static void put_number(struct packer *k, uint64_t word) {
+  unsigned int kind = word >> 63 != 0 ? INVERTED : PLAIN;
+  uint64_t kept = kind == INVERTED ? ~word : word;
+  for (unsigned int i = 0; i < RECENT && is_address_or_time(word); i++) {
+    if ((word ^ k->history.words[i]) < kept) {
+      kept = word ^ k->history.words[i];
+      kind = SIMILAR + (i << 4);
+    }
+  }
+  put(k, kind, kept);
+  remember(&k->history, word, kept);
 }
 
 static bool pack_part(struct packer *k, const struct part *p) {
@@ -194,7 +231,7 @@ static bool pack_part(struct packer *k, const struct part *p) {
     if (k->at + 16 > k->codes + PACKED_MOST)
       return false;
     size_t zeros = 0;
-    while (zeros < 128 && i + zeros < p->words && p->word[i + zeros] == 0)
+    while (zeros < PLAIN && i + zeros < p->words && p->word[i + zeros] == 0)
       zeros++;
     if (zeros > 0) {
       *k->at++ = (uint8_t)(zeros - 1);
@@ -206,9 +243,10 @@ static bool pack_part(struct packer *k, const struct part *p) {
     if (is_pointer(k, word, &target)) {
       if (!may_point(k, p, i))
         return false;
-      put(k, POINTER, target);
+      put(k, POINTER, target ^ k->history.pointer);
+      k->history.pointer = target;
     } else {
-      put(k, word >> 63 != 0 ? INVERTED : PLAIN, word >> 63 != 0 ? ~word : word);
+      put_number(k, word);
     }
     i++;
   }
@@ -254,6 +292,12 @@ static void forget_sent(ngtcp2_rtb *sent) {
   sent->num_lost_pkts = sent->num_lost_ignore_pkts = 0;
 }
 
+/* A ring keeps the bytes of entries that have left it. */
+static void clear_unused(ngtcp2_ringbuf *ring) {
+  for (size_t i = ring->len; i <= ring->mask; i++)
+    memset(ring->buf + ((ring->first + i) & ring->mask) * ring->size, 0, ring->size);
+}
+
 /* Frees the parts that ngtcp2 rebuilds when it needs them. */
 static void empty_pools(ngtcp2_conn *ng) {
   forget_sent(&ng->pktns.rtb);
@@ -265,7 +309,8 @@ static void empty_pools(ngtcp2_conn *ng) {
   empty_queue(&ng->tx.strmq);
   empty_queue(&ng->scid.used);
   empty_buffer(ng, &ng->crypto.decrypt_hp_buf);
-  memset(ng->rx.path_challenge.buf, 0, sizeof(ng->rx.path_challenge.buf));
+  clear_unused(&ng->rx.path_challenge.rb);
+  clear_unused(&ng->pktns.acktr.acks.rb);
 }
 
 /* ---- packing and unpacking ---- */
@@ -278,14 +323,16 @@ static void wipe(struct rn_quic_conn *c, void *mem, size_t bytes) {
 /* Gives c's blocks back, and keeps the codes in their place. False: there is no memory for them. */
 static bool replace(struct rn_quic_conn *c, const struct packer *k) {
   const size_t bytes = (size_t)(k->at - k->codes);
-  struct packed *p = conn_mem_spare(c, sizeof(*p) + bytes + 8);
+  struct packed *p = conn_mem_spare(c, sizeof(*p) + k->parts * sizeof(p->words[0]) + bytes + 8);
   if (p == NULL)
     return false;
   ngtcp2_conn_get_conn_info(c->ng, &p->info);
   p->ends_ns = ngtcp2_conn_get_idle_expiry(c->ng);
   p->streams_left = ngtcp2_conn_get_streams_bidi_left(c->ng);
   p->parts = k->parts;
-  memcpy(p->codes, k->codes, bytes);
+  memcpy(codes_of(p), k->codes, bytes);
+  rn_aead_ctx_rest(&c->ng->pktns.crypto.rx.ckm->aead_ctx);
+  rn_aead_ctx_rest(&c->ng->pktns.crypto.tx.ckm->aead_ctx);
   for (uint32_t i = 0; i < k->parts; i++) {
     p->words[i] = (uint16_t)k->part[i].words;
     wipe(c, k->part[i].word, k->part[i].words * 8);
@@ -304,6 +351,7 @@ static bool conn_pack(struct rn_quic_conn *c) {
   struct packer k;
   k.at = k.codes;
   k.ng = c->ng;
+  k.history = (struct history){ 0 };
   map_pointers(&k.map);
   bool fits = find_parts(&k, c);
   for (uint32_t i = 0; fits && i < k.parts; i++)
@@ -312,11 +360,26 @@ static bool conn_pack(struct rn_quic_conn *c) {
     c->q->stats.not_packed++;
   const bool done = fits && replace(c, &k);
   explicit_bzero(k.codes, (size_t)(k.at - k.codes));
+  explicit_bzero(&k.history, sizeof(k.history));
   return done;
 }
 
+static uint64_t word_of(struct history *h, const struct part *all, unsigned int kind,
+                        uint64_t kept) {
+  if (kind == POINTER) {
+    h->pointer ^= kept;
+    return (uintptr_t)all[h->pointer >> 16].word + (h->pointer & 0xffff);
+  }
+  uint64_t word = kind == INVERTED ? ~kept : kept;
+  if (kind >= SIMILAR)
+    word ^= h->words[(kind - SIMILAR) >> 4];
+  remember(h, word, kept);
+  return word;
+}
+
 /* Returns where the next part's codes begin. */
-static const uint8_t *unpack_part(const uint8_t *at, const struct part *all, const struct part *p) {
+static const uint8_t *unpack_part(const uint8_t *at, struct history *h, const struct part *all,
+                                  const struct part *p) {
   for (size_t i = 0; i < p->words;) {
     const uint8_t code = *at++;
     if (code < PLAIN) {
@@ -328,11 +391,7 @@ static const uint8_t *unpack_part(const uint8_t *at, const struct part *all, con
     memcpy(&v, at, 8);
     v = bytes == 0 ? 0 : v & UINT64_MAX >> (64 - 8 * bytes);
     at += bytes;
-    if ((code & KIND_MASK) == INVERTED)
-      v = ~v;
-    else if ((code & KIND_MASK) == POINTER)
-      v = (uintptr_t)all[v >> 16].word + (v & 0xffff);
-    p->word[i++] = v;
+    p->word[i++] = word_of(h, all, code & KIND_MASK, v);
   }
   return at;
 }
@@ -378,9 +437,11 @@ bool conn_unpack(struct rn_quic_conn *c) {
     rn_wheel_set(c->q->wheel, &c->timer, clock_ns(c->q) + RETRY_NS);
     return false;
   }
-  const uint8_t *at = p->codes;
+  struct history history = { 0 };
+  const uint8_t *at = codes_of(p);
   for (uint32_t i = 0; i < p->parts; i++)
-    at = unpack_part(at, part, &part[i]);
+    at = unpack_part(at, &history, part, &part[i]);
+  explicit_bzero(&history, sizeof(history));
   wipe(c, p, (size_t)(at - (const uint8_t *)p));
   c->packed = NULL;
   c->ng = c->tls.conn = (ngtcp2_conn *)(void *)part[0].word;

@@ -294,6 +294,11 @@ static void a_full_pool_refuses_and_takes_nothing(void **state) {
     put(&k[i]);
 }
 
+static void drop_pages(void *mem, size_t bytes) {
+  assert_int_equal(((uintptr_t)mem | bytes) % 4096, 0);
+  memset(mem, 0, bytes);
+}
+
 /* Connections take turns with packets, and there are more connections than places for expanded
  * keys. */
 static void keys_are_expanded_again_when_others_took_their_place(void **state) {
@@ -318,6 +323,16 @@ static void keys_are_expanded_again_when_others_took_their_place(void **state) {
   for (uint32_t i = 0; i < COUNT; i++)
     assert_int_equal(rn_aead_decrypt(back, NULL, &ctx[i], sealed[i], 48, iv, 12, NULL, 0), 0);
   assert_int_equal(rn_aead_pool_check(p), RN_OK);
+  /* Most become idle. Some of the others have their keys in the pages that go back. */
+  assert_int_equal(rn_aead_pool_give_back(p, drop_pages), 0);
+  for (uint32_t i = 0; i < COUNT; i++) {
+    if (i % 16 != 0)
+      rn_aead_ctx_rest(&ctx[i]);
+  }
+  assert_true(rn_aead_pool_give_back(p, drop_pages) > COUNT * 64);
+  assert_int_equal(rn_aead_pool_check(p), RN_OK);
+  for (uint32_t i = 0; i < COUNT; i++)
+    assert_int_equal(rn_aead_decrypt(back, NULL, &ctx[i], sealed[i], 48, iv, 12, NULL, 0), 0);
   for (uint32_t i = 0; i < COUNT; i++)
     rn_aead_ctx_put(p, &ctx[i]);
   assert_int_equal(rn_aead_pool_check(p), RN_OK);

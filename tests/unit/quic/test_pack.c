@@ -54,6 +54,14 @@ static void calls_work_after_each_pause(void **state) {
   assert_int_equal(w->client.closed + w->server.closed, 0);
 }
 
+static void it_takes_one_small_block(void **state) {
+  struct world *w = *state;
+  begin_idle(w, 0, 30000 * MS);
+  call_and_wait(w);
+  must_be_packed(w);
+  assert_in_range(rn_heap_in_use(w->server.q->heap), 1, 3072); /* or less, by the addresses */
+}
+
 static void keys_and_paths_change_after_a_pause(void **state) {
   struct world *w = *state;
   begin_idle(w, 0, 30000 * MS);
@@ -218,6 +226,7 @@ static void an_address_in_a_peers_number_is_noticed(void **state) {
 int main(void) {
   const struct CMUnitTest tests[] = {
     PREPARED(calls_work_after_each_pause),
+    PREPARED(it_takes_one_small_block),
     PREPARED(keys_and_paths_change_after_a_pause),
     PREPARED(the_idle_timeout_ends_both_ends),
     PREPARED(keep_alive_goes_on),
