@@ -116,7 +116,14 @@ struct rn_quic_stream_events {
   /* The peer is silent (liveness.h), and the event comes again while that lasts. may_fail: it has
    * acknowledged nothing of s, and another peer answers. */
   void (*silent)(void *owner, struct rn_quic_stream *s, bool may_fail);
+  /* `data` is likely to come next for these streams, and their state to have left the cache. They
+   * have these events, and are at most RN_QUIC_PREFETCH_MAX. The function must not act on them. */
+  void (*prefetch)(struct rn_quic_stream *const *streams, size_t count);
 };
+#define RN_QUIC_PREFETCH_MAX 64u
+
+/* Brings into the cache what a small write to each of these streams needs. */
+void rn_quic_streams_prefetch(struct rn_quic_stream *const *streams, size_t count);
 
 /* For rn_quic_stream_own: drops the data that still arrives, and gives its credit back. */
 extern const struct rn_quic_stream_events rn_quic_stream_ignored;

@@ -10,6 +10,7 @@
 #include "quic/quic_priv.h"
 #include "quic/quirks/prefetch.h"
 #include "quic/quirks/steady.h"
+#include "util/layout.h"
 
 #include <string.h>
 
@@ -287,12 +288,17 @@ static size_t rx_deliver(struct rn_quic *q, const struct rx_item *it, const stru
   return 1;
 }
 
-/* Takes the first step of prefetching for items[newest], and later steps for those before it. */
-static void fetch_ahead(const struct rx_item *items, size_t count, size_t newest) {
-  for (unsigned int step = 0; step < PREFETCH_STEPS && step <= newest; step++) {
-    if (newest - step < count && items[newest - step].to == TO_CONN)
-      prefetch_step(items[newest - step].conn, step);
+static void fetch_group(const struct rx_item *items, size_t left, const struct rn_dgram *d) {
+  const struct rn_quic_conn *conns[PREFETCH_GROUP] = { 0 };
+  size_t count = 0;
+  for (size_t i = 0; i < left && i < PREFETCH_GROUP; d += 1 + items[i++].follows) {
+    if (items[i].to != TO_CONN)
+      continue;
+    conns[count++] = items[i].conn;
+    rn_preload(d->data, 1);
+    rn_preload(d->data + d->len - 1, 1);
   }
+  prefetch_for_rx(conns, count);
 }
 
 void rn_quic_rx(struct rn_quic *q, uint64_t now_ns, const struct rn_dgram *d, size_t n) {
@@ -302,11 +308,9 @@ void rn_quic_rx(struct rn_quic *q, uint64_t now_ns, const struct rn_dgram *d, si
   while (n > 0) {
     const size_t batch = n < RN_QUIC_RX_BATCH ? n : RN_QUIC_RX_BATCH;
     const size_t count = classify(q, d, batch, items);
-    for (size_t i = 0; fetches && i < PREFETCH_STEPS; i++)
-      fetch_ahead(items, count, i);
     for (size_t i = 0; i < count; i++) {
-      if (fetches)
-        fetch_ahead(items, count, i + PREFETCH_STEPS);
+      if (fetches && i % PREFETCH_GROUP == 0)
+        fetch_group(items + i, count - i, d);
       for (const struct rn_dgram *end = d + 1 + items[i].follows; d < end;)
         d += rx_deliver(q, &items[i], d, (size_t)(end - d));
     }

@@ -8,6 +8,7 @@
 #include "quic/quirks/contain.h"
 #include "quic/qlog_priv.h"
 #include "quic/quic_priv.h"
+#include "quic/quirks/prefetch.h"
 #include "quic/quirks/quirks.h"
 #include "quic/quirks/steady.h"
 
@@ -287,7 +288,9 @@ size_t rn_quic_tx(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_sink 
   if (segwait_due(q))
     segwait_tell(q);
   pack_sooner(q);
-  while (!rn_list_empty(&q->dirty)) {
+  for (size_t visits = 0, fetched = 0; !rn_list_empty(&q->dirty); visits++) {
+    if (visits == fetched && prefetch_pays(q))
+      fetched += prefetch_for_tx(q);
     struct rn_quic_conn *c = RN_LIST_ENTRY(q->dirty.next, struct rn_quic_conn, dirty_node);
     struct visit v = { .sink = sink, .sender = -1 };
     if (c->broken && c->ng != NULL) {

@@ -19,3 +19,15 @@ static inline size_t rn_place(size_t *at, size_t bytes) {
   *at = here + bytes;
   return here;
 }
+
+/* Brings a part into the cache by reading it, so all its bytes must be valid. Processors may drop
+ * prefetch instructions when many come at once, but no loads. The misses of consecutive calls
+ * overlap. bytes: a constant, so that the loop is unrolled. */
+static inline __attribute__((always_inline)) void rn_preload(const void *from, size_t bytes) {
+  const volatile char *at = (const volatile char *)from;
+#pragma GCC unroll 16
+  for (size_t i = 0; i < bytes; i += 64)
+    (void)at[i];
+  if (bytes > sizeof(void *))
+    (void)at[bytes - 1];
+}

@@ -307,12 +307,12 @@ void rn_aead_prefetch(const ngtcp2_crypto_aead_ctx *ctx) {
   if (c->expanded == NULL)
     return;
   for (size_t at = offsetof(struct expanded, gcm); at < c->pool->expanded_stride; at += 64)
-    __builtin_prefetch((const char *)c->expanded + at, 0, 2);
+    rn_preload((const char *)c->expanded + at, 1);
 }
 
 void rn_aead_hp_prefetch(const ngtcp2_crypto_cipher_ctx *ctx) {
   for (size_t at = 0; at < sizeof(struct hp_ctx) - 64; at += 64) /* the rest is for AES-256 */
-    __builtin_prefetch((const char *)ctx->native_handle + at, 0, 2);
+    rn_preload((const char *)ctx->native_handle + at, 1);
 }
 
 /* ---- keys from secrets ---- */

@@ -25,23 +25,17 @@
 
 /* ---- streams by ID ---- */
 
-static struct rn_quic_stream **cell_of(const struct rn_quic_conn *c, int64_t id) {
-  /* Calls of one connection are neighbours, and share cache lines. */
-  const uint32_t at = c->slot * 0x9e3779b1u + (uint32_t)((uint64_t)id >> 2);
-  return &c->q->brief[at & c->q->brief_mask];
-}
-
 static struct rn_quic_stream *find(const struct rn_quic_conn *c, int64_t id) {
   if (c->brief_count == 0)
     return NULL;
-  struct rn_quic_stream *s = *cell_of(c, id);
+  struct rn_quic_stream *s = *brief_cell(c, id);
   while (s != NULL && (s->id != id || s->conn != c))
     s = s->brief_next;
   return s;
 }
 
 static void join(struct rn_quic_stream *s) {
-  struct rn_quic_stream **cell = cell_of(s->conn, s->id);
+  struct rn_quic_stream **cell = brief_cell(s->conn, s->id);
   s->brief_next = *cell;
   *cell = s;
   s->brief = true;
@@ -49,7 +43,7 @@ static void join(struct rn_quic_stream *s) {
 }
 
 void brief_leave(struct rn_quic_stream *s) {
-  struct rn_quic_stream **link = cell_of(s->conn, s->id);
+  struct rn_quic_stream **link = brief_cell(s->conn, s->id);
   while (*link != s)
     link = &(*link)->brief_next;
   *link = s->brief_next;
@@ -191,7 +185,7 @@ static bool has_credit(const ngtcp2_conn *ng, const struct frame *f) {
 /* Answers, and FINs that were held back, mostly come in the order of their streams. The streams
  * were last used a round trip ago, and may have left the cache. */
 static inline void prefetch_next(const struct rn_quic_conn *c, int64_t id) {
-  const uintptr_t next = (uintptr_t)*cell_of(c, id + 2 * 4);
+  const uintptr_t next = (uintptr_t)*brief_cell(c, id + 2 * 4);
   for (size_t at = 0; at < sizeof(struct rn_quic_stream); at += 64)
     __builtin_prefetch((const void *)(next + at));
 }

@@ -30,6 +30,13 @@ size_t brief_footprint(uint32_t streams);
 /* mem: zeroed. */
 void brief_init(struct rn_quic *q, void *mem, uint32_t streams);
 
+/* The head of the chain in which the brief stream with this ID is, if there is one. */
+static inline struct rn_quic_stream **brief_cell(const struct rn_quic_conn *c, int64_t id) {
+  /* Calls of one connection are neighbours, and share cache lines. */
+  const uint32_t at = c->slot * 0x9e3779b1u + (uint32_t)((uint64_t)id >> 2);
+  return &c->q->brief[at & c->q->brief_mask];
+}
+
 /* Opens s as a brief stream and sets s->id. False: ngtcp2 has to open it. */
 bool brief_open(struct rn_quic_stream *s);
 /* s ends, or ngtcp2 takes it over. */

@@ -4,6 +4,7 @@
  * is not ours, ngtcp2 reads it from the start. */
 #include "quic/quirks/brief.h"
 #include "quic/quirks/frame.h"
+#include "quic/quirks/prefetch.h"
 #include "quic/quirks/steady.h"
 
 #define NUMBER_AT  (1u + RN_CID_BYTES)
@@ -141,6 +142,8 @@ static inline int take_stream(struct rn_quic_conn *c, const struct frame *f) {
 static int take_frames(struct rn_quic_conn *c, struct contents *all) {
   ngtcp2_conn *ng = c->ng;
   int err = 0;
+  if (all->count > 1 && !c->server && prefetch_pays(c->q))
+    prefetch_answers(c, all->streams, all->count);
   for (size_t i = 0; i <= all->count && err == 0; i++) {
     if (i == all->ack_at) {
       c->q->expected.room = 0;

@@ -488,6 +488,7 @@ const struct rn_quic_stream_events fwd_worker_streams = { .data = worker_data,
                                                           .stop = worker_stop,
                                                           .writable = worker_writable,
                                                           .silent = worker_silent,
+                                                          .prefetch = fwd_prefetch,
                                                           .closed = worker_closed };
 
 /* ---- counters ---- */

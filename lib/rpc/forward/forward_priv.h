@@ -9,6 +9,7 @@
  *   forward_context.c keeps a call's context, and writes it for each worker
  *   forward_status.c translates the blocks of an answer
  *   forward_answer.c tells results from errors while an answer passes
+ *   forward_prefetch.c prefetches the calls of a packet of answers
  *   forward_end.c    ends calls, with errors of our own
  *   forward_buf.c    keeps bytes
  *   forward_check.c  verifies the invariants */
@@ -275,6 +276,9 @@ bool call_is_asked(const struct fwd_call *k);
 /* Whether the next bytes have to come from the worker. If not, a failure is not the worker's fault:
  * the request is not complete, or the client does not read the answer. */
 bool call_waits_for_worker(const struct fwd_call *k);
+
+/* forward_prefetch.c: the event `prefetch` of streams to workers. */
+void fwd_prefetch(struct rn_quic_stream *const *streams, size_t count);
 
 /* forward_time.c */
 /* When the route's timeout ends the call if nothing moves; UINT64_MAX: never. */

@@ -457,6 +457,48 @@ static void small_call_behind_a_blocked_stream_joins_its_packet(void **state) {
   assert_int_equal(w->client.fins, 1);
 }
 
+/* ---- prefetching ---- */
+
+static size_t announced;
+
+static void announce(struct rn_quic_stream *const *streams, size_t count) {
+  for (size_t i = 0; i < count; i++) {
+    assert_ptr_equal(rn_quic_stream_owner(streams[i]), &announced);
+    assert_false(streams[i]->rx_done);
+  }
+  rn_quic_streams_prefetch(streams, count);
+  announced += count;
+}
+
+/* Only every second stream has the event. */
+static void call_for_two_owners(struct world *w) {
+  static struct rn_quic_stream_events own = { .prefetch = announce };
+  own.data = rn_quic_stream_ignored.data;
+  for (int i = 0; i < 20; i++) {
+    call(w, "call", 4);
+    struct rn_quic_stream *s = open_stream(w);
+    rn_quic_stream_own(s, &own, &announced);
+    assert_int_equal(rn_quic_stream_write(s, "call", 4, true), RN_OK);
+    if (i % 4 == 3)
+      run_ms(w, 100, NULL);
+  }
+}
+
+static void among_many_connections_an_owner_may_prefetch_its_answers(void **state) {
+  struct world *w = *state;
+  w->client.params.limits.conns = 128;
+  world_start(w);
+  connect_world(w);
+  call_for_two_owners(w);
+  assert_int_equal(announced, 0);
+  w->path.remote = addr(3, 8080); /* nobody answers there */
+  for (int i = 0; i < 100; i++)
+    world_dial(w);
+  call_for_two_owners(w);
+  assert_in_range(announced, 4, 20); /* not those in packets that ngtcp2 reads */
+  assert_int_equal(w->client.bytes, 2 * 20 * 4);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(odd_frames_of_a_client_do_what_they_do_with_ngtcp2),
@@ -469,6 +511,7 @@ int main(void) {
     PREPARED(client_that_ignores_the_connections_window_is_closed),
     PREPARED(habits_of_the_published_client_keep_the_short_paths),
     PREPARED(small_call_behind_a_blocked_stream_joins_its_packet),
+    PREPARED(among_many_connections_an_owner_may_prefetch_its_answers),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
