@@ -3,6 +3,17 @@
 #include "quic/quirks/quirks.h"
 #include "quic/quirks/steady.h"
 
+#define EXPIRY_NEAR_RTT_NS 1000000u
+
+/* Whether the timer for the next packet would find no work. On a long path it has some even without
+ * a frame: it tells congestion control that the sender is idle. On a short one the ACK does that. */
+static inline bool expiry_is_idle(const struct rn_quic_conn *c) {
+  const ngtcp2_conn *ng = c->ng;
+  return rn_list_empty(&c->ready) && c->frames == NULL && c->confirmed &&
+         ng->cstat.min_rtt < EXPIRY_NEAR_RTT_NS && ng->pv == NULL &&
+         ngtcp2_ringbuf_len(&ng->rx.path_challenge.rb) == 0 && !has_other_frames(ng);
+}
+
 /* When ngtcp2 wants to be called, with the time of the next packet put off by late_ns (quirks.h).
  * Otherwise a timer would wake the lcore after each answer, for nothing. */
 static inline uint64_t expiry_ns(const struct rn_quic_conn *c, uint64_t late_ns) {
@@ -11,7 +22,7 @@ static inline uint64_t expiry_ns(const struct rn_quic_conn *c, uint64_t late_ns)
       c->ng->pktns.rtb.probe_pkt_left == 0)
     *pace_ns = UINT64_MAX;
   else if (next_ns != UINT64_MAX)
-    *pace_ns += late_ns;
+    *pace_ns += expiry_is_idle(c) ? PACE_ALL_SENT_NS : late_ns;
   const uint64_t at = c->steady ? steady_expiry(c->ng) : ngtcp2_conn_get_expiry(c->ng);
   *pace_ns = next_ns;
   return at;

@@ -39,6 +39,16 @@ static inline bool steady_key_is_spent(const ngtcp2_conn *ng) {
   return ng->pktns.crypto.tx.ckm->use_count >= ng->pktns.crypto.ctx.max_encryption;
 }
 
+/* Whether ngtcp2 has a probe to send, or frames of its own other than an ACK. */
+static inline bool has_other_frames(const ngtcp2_conn *ng) {
+  const ngtcp2_pktns *ns = &ng->pktns;
+  return ns->tx.frq != NULL || ng->tx.strmq.length != 0 || ns->rtb.probe_pkt_left != 0 ||
+         !ngtcp2_strm_streamfrq_empty(&ns->crypto.strm) ||
+         ng->rx.window < 4 * (ng->rx.unsent_max_offset - ng->rx.max_offset) ||
+         ng->remote.bidi.unsent_max_streams > ng->remote.bidi.max_streams ||
+         (ng->pmtud != NULL && ngtcp2_pmtud_require_probe(ng->pmtud));
+}
+
 /* What ngtcp2_conn_get_expiry returns, for a steady connection. */
 uint64_t steady_expiry(const ngtcp2_conn *ng);
 

@@ -11,16 +11,6 @@
 
 /* ---- whether a packet is ours to write ---- */
 
-/* Whether ngtcp2 has a probe to send, or frames of its own other than an ACK. */
-static inline bool has_other_frames(const ngtcp2_conn *ng) {
-  const ngtcp2_pktns *ns = &ng->pktns;
-  return ns->tx.frq != NULL || ng->tx.strmq.length != 0 || ns->rtb.probe_pkt_left != 0 ||
-         !ngtcp2_strm_streamfrq_empty(&ns->crypto.strm) ||
-         ng->rx.window < 4 * (ng->rx.unsent_max_offset - ng->rx.max_offset) ||
-         ng->remote.bidi.unsent_max_streams > ng->remote.bidi.max_streams ||
-         (ng->pmtud != NULL && ngtcp2_pmtud_require_probe(ng->pmtud));
-}
-
 /* Like ngtcp2, notes how late the packet is. */
 static inline bool pacing_allows(ngtcp2_conn *ng, uint64_t now_ns) {
   if (ng->tx.pacing.next_ts <= now_ns) {

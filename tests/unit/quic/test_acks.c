@@ -140,3 +140,16 @@ TEST(no_timer_fires_for_pacing_when_all_is_sent) {
   assert_true(w.client.conn->ng->tx.pacing.next_ts < net_now(w.net)); /* a timer would clear it */
   world_end(&w);
 }
+
+TEST(pacing_wakes_an_endpoint_only_while_it_has_more_to_send) {
+  static const uint8_t large[100000];
+  struct world w;
+  begin_near(&w, 25 * MS);
+  call(&w, large, sizeof(large));
+  assert_in_range(ms_until_acknowledged(&w), 0, 2);
+  run_ms(&w, 100, NULL);
+  call(&w, large, 10000);
+  run_us(&w, 1);
+  assert_true(w.client.conn->timer.tick * RN_WHEEL_TICK_NS > net_now(w.net) + 5 * MS);
+  world_end(&w);
+}
