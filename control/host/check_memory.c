@@ -8,8 +8,8 @@
 
 /* The two sizes of send buffers (limits.send_segments, limits.bulk_segments). */
 #define SEGMENT_BYTES      UINT64_C(256)
-#define BULK_SEGMENT_BYTES UINT64_C(4096)
-#define START_MB           64 /* the processes, before any client has come */
+#define BULK_SEGMENT_BYTES UINT64_C(4608) /* 4 KiB, and an eighth more for the long segments */
+#define START_MB           64             /* the processes, before any client has come */
 
 static bool applies(const struct rn_host *h) { return rn_cgroup_memory_mb(h) >= 0; }
 

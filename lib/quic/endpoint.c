@@ -20,7 +20,7 @@
 struct layout {
   size_t conns, replies, admit, epochs, retry, aead, heap, streams, segs, bulk_segs, initials,
       reset_tokens, stream_share, seg_share, bulk_share, heap_share, conn_share, opening_share,
-      queue_share, sign_share, prefix_of, brief, kept_tokens, plain, long_segs, total;
+      queue_share, sign_share, prefix_of, brief, kept_tokens, plain, long_share, long_segs, total;
 };
 
 static uint32_t aead_count(const struct rn_quic_limits *lim) {
@@ -48,11 +48,11 @@ static struct layout layout_of(const struct rn_quic_limits *lim) {
   l.streams = rn_place(&at, rn_slab_footprint(sizeof(struct rn_quic_stream), lim->streams));
   l.segs = rn_place(&at, rn_slab_footprint(RN_QUIC_SEG_BYTES, lim->segs));
   l.bulk_segs = rn_place(&at, rn_slab_footprint(RN_QUIC_BULK_SEG_BYTES, lim->bulk_segs));
-  l.long_segs = rn_place(&at, rn_slab_footprint(RN_QUIC_LONG_SEG_BYTES, seg_long_count(lim)));
   l.heap = rn_place(&at, rn_heap_footprint(lim->heap_bytes));
   l.stream_share = rn_place(&at, rn_share_footprint(lim->conns));
   l.seg_share = rn_place(&at, rn_share_footprint(lim->conns));
   l.bulk_share = rn_place(&at, rn_share_footprint(lim->conns));
+  l.long_share = rn_place(&at, rn_share_footprint(lim->conns));
   l.heap_share = rn_place(&at, rn_share_footprint(lim->conns));
   l.conn_share = rn_place(&at, rn_share_footprint(RN_QUIC_PREFIXES));
   l.opening_share = rn_place(&at, rn_share_footprint(RN_QUIC_PREFIXES));
@@ -62,6 +62,8 @@ static struct layout layout_of(const struct rn_quic_limits *lim) {
   l.brief = rn_place(&at, brief_footprint(lim->streams));
   l.kept_tokens = rn_place(&at, newtoken_footprint(lim->conns));
   l.plain = rn_place(&at, RN_QUIC_PLAIN_BYTES);
+  /* Last, so that its head shares a huge page with other parts. */
+  l.long_segs = rn_place(&at, rn_slab_footprint(RN_QUIC_LONG_SEG_BYTES, seg_long_count(lim)));
   l.total = rn_round64(at);
   return l;
 }
@@ -115,6 +117,7 @@ static void make_shares(struct rn_quic *q, uint8_t *base, const struct layout *l
       "limits.send_segments" },
     { l->bulk_share, q->lim.bulk_segs, q->lim.conns, room_of_segs, &q->bulk_share,
       "limits.bulk_segments" },
+    { l->long_share, seg_long_count(&q->lim), q->lim.conns, NULL, &q->long_share, NULL },
     { l->heap_share, q->lim.heap_bytes, q->lim.conns, rn_quic_make_room, &q->heap_share,
       "limits.connection_heap" },
     { l->conn_share, q->lim.conns, RN_QUIC_PREFIXES, NULL, &q->conn_share, "limits.connections" },

@@ -370,7 +370,7 @@ struct rn_quic {
   struct rn_slab *segs;
   struct rn_slab *bulk_segs, *long_segs;
   /* How much of each pool a connection may have; the holder is its slot. */
-  struct rn_share *stream_share, *seg_share, *bulk_share, *heap_share;
+  struct rn_share *stream_share, *seg_share, *bulk_share, *long_share, *heap_share;
   /* How much a client's prefix may have; the holder is its cell (admit.c). */
   struct rn_share *conn_share, *opening_share, *queue_share, *sign_share;
   /* By slot: cell of the client's prefix. NO_PREFIX: it has ended, or we dialled it. */

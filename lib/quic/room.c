@@ -2,6 +2,7 @@
  * (util/share.h). A proxy keeps its connection, and loses calls of its largest caller. */
 #include "quic/overdue.h"
 #include "quic/quic_priv.h"
+#include "quic/seg.h"
 #include "quic/window.h"
 
 #include <string.h>
@@ -25,8 +26,14 @@ static bool does_not_read(const struct rn_quic *q, uint32_t slot) {
   const uint64_t since_ns = clock_ns(q) - c->read_ns;
   if (!may_end(q, slot) || (c->read_ns != 0 && since_ns < READS_NS))
     return false;
-  const uint64_t holds = q->seg_share->held[slot] * RN_QUIC_SEG_BYTES +
-                         q->bulk_share->held[slot] * RN_QUIC_BULK_SEG_BYTES;
+  /* A long segment may be nearly empty, which is not the peer's fault. It weighs as a bulk one. */
+  const uint64_t small = q->seg_share->held[slot];
+  const uint64_t units = q->bulk_share->held[slot];
+  const uint64_t unused = q->long_share->held[slot] * (LONG_UNITS - 1);
+  const uint64_t bulk = units > unused ? units - unused : 0;
+  if (small <= q->seg_share->small && bulk <= q->bulk_share->small)
+    return false;
+  const uint64_t holds = small * RN_QUIC_SEG_BYTES + bulk * RN_QUIC_BULK_SEG_BYTES;
   const bool reads = c->read_ns == 0 || since_ns > 2 * READS_NS ||
                      c->read_bytes - c->read_seen >= holds / READS_SHARE;
   c->read_ns = clock_ns(q);

@@ -17,24 +17,33 @@ static struct long_head *head_of(const struct rn_quic *q, const void *inside) {
   return rn_slab_at(q->long_segs, (uint32_t)(at / RN_QUIC_LONG_SEG_BYTES));
 }
 
-/* Takes none unless the share is far from refusing anything. */
+/* Takes none unless the bulk share is far from refusing anything. */
 static struct seg *take_long(struct rn_quic *q, uint32_t payer) {
   struct rn_share *share = q->bulk_share;
-  struct long_head *h =
-      share->used + LONG_UNITS <= share->total / 4 ? rn_slab_take(q->long_segs) : NULL;
+  const bool may =
+      share->used + LONG_UNITS <= share->total / 4 && rn_share_may(q->long_share, payer, 1);
+  struct long_head *h = may ? rn_slab_take(q->long_segs) : NULL;
+  q->stats.long_segs_missed += h == NULL;
   if (h == NULL)
     return NULL;
-  *h = (struct long_head){ .is_queued = true };
+  *h = (struct long_head){ .taker = (uint16_t)payer, .is_queued = true };
+  rn_share_add(q->long_share, payer, 1);
   rn_share_add(share, payer, LONG_UNITS);
   return seg_init((struct seg *)(h + 1), LONG_ROOM);
+}
+
+static void free_if_unused(struct rn_quic *q, struct long_head *h) {
+  if (h->is_queued || h->holds > 0)
+    return;
+  rn_share_give(q->long_share, h->taker, 1);
+  rn_slab_give(q->long_segs, h);
 }
 
 static void give_long(struct rn_quic *q, const struct seg *g) {
   struct long_head *h = head_of(q, g);
   q->expected.room = 0; /* rn_quic_stream_relay may have offered it */
   h->is_queued = false;
-  if (h->holds == 0)
-    rn_slab_give(q->long_segs, h);
+  free_if_unused(q, h);
 }
 
 void rn_quic_stream_announce(struct rn_quic_stream *s, uint64_t bytes) {
@@ -45,8 +54,8 @@ void rn_quic_hold(struct rn_quic *q, const uint8_t *byte) { head_of(q, byte)->ho
 
 void rn_quic_release(struct rn_quic *q, const uint8_t *byte) {
   struct long_head *h = head_of(q, byte);
-  if (--h->holds == 0 && !h->is_queued)
-    rn_slab_give(q->long_segs, h);
+  h->holds--;
+  free_if_unused(q, h);
 }
 
 uint64_t rn_quic_holds(const struct rn_quic *q) {
@@ -63,7 +72,7 @@ int seg_check(const struct rn_quic *q) {
     queued += h->is_queued;
     used += h->is_queued || h->holds > 0;
   }
-  RN_REQUIRE(used == rn_slab_in_use(q->long_segs));
+  RN_REQUIRE(used == rn_slab_in_use(q->long_segs) && used == q->long_share->used);
   RN_REQUIRE(q->bulk_share->used == rn_slab_in_use(q->bulk_segs) + queued * LONG_UNITS);
   RN_REQUIRE(q->bulk_share->used <= q->bulk_share->total);
   return RN_OK;

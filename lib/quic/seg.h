@@ -16,6 +16,7 @@
 struct long_head {
   void *next_free; /* the slab's */
   uint32_t holds;  /* rn_quic_hold */
+  uint16_t taker;  /* in rn_quic.long_share until it is free, even if that connection has ended */
   bool is_queued;
 };
 

@@ -132,7 +132,7 @@ uint64_t scarce_counted(const struct rpc_peer *p, enum scarce_pool pool) {
   case SCARCE_SEGS:
     return s->seg_exhausted;
   case SCARCE_BULK_SEGS:
-    return s->bulk_limit;
+    return s->bulk_limit + s->long_segs_missed;
   case SCARCE_HEAP:
     return s->heap_limit;
   case SCARCE_KEYS:

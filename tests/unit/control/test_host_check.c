@@ -145,7 +145,7 @@ static const struct row {
   { "memory", NIC, GROUP "pods/a/memory.max=max", NULL, NONE, "" },
   { "memory", NIC, V1 GROUP "memory/memory.limit_in_bytes=9223372036854771712", NULL, NONE, "" },
   { "memory", NIC, GROUP "memory.max=1073741824", NULL, FINE,
-    "1024 MiB; the node's pools hold about 704" },
+    "1024 MiB; the node's pools hold about 712" },
   { "memory", NIC, GROUP "pods/memory.max=268435456|" GROUP "pods/a/memory.max=1073741824", NULL,
     NOTE, "may use 256 MiB" },
   { "memory", NIC, V1 GROUP "memory/b/memory.limit_in_bytes=25165824", NULL, SLOW,

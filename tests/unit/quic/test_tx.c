@@ -102,7 +102,7 @@ static void small_pieces_are_written_in_place_into_few_segments(void **state) {
   begin(&w);
   run_ms(&w, 100, NULL);
   assert_in_range(write_pieces(&w, 1000, &s), 980, 999);
-  assert_in_range(rn_slab_in_use(w.client.q->segs) + rn_slab_in_use(w.client.q->bulk_segs), 1, 15);
+  assert_in_range(rn_quic_stats(w.client.q)->segs, 1, 15);
   assert_int_equal(rn_quic_stream_write(s, NULL, 0, true), RN_OK);
   assert_null(rn_quic_stream_more(s, 1)); /* not behind FIN */
   run_ms(&w, 1000, NULL);

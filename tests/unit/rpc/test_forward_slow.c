@@ -345,6 +345,18 @@ static void a_sender_of_pieces_holds_one_long_segment(void **state) {
   assert_int_equal(rn_slab_in_use(world->dir.base.q->long_segs), 0);
 }
 
+static void a_client_leaves_half_of_the_long_segments(void **state) {
+  (void)state;
+  const struct rn_slab *pool = world->dir.base.q->long_segs;
+  slow_client_start();
+  for (uint32_t i = 0; i < 40; i++)
+    ask_for_much(big, 70000);
+  run_ms(1000);
+  assert_in_range(pool->fresh, pool->count / 4, pool->count / 2);
+  rn_quic_close_all(slow.q, net_now(world->net), 0);
+  run_ms(500);
+}
+
 static void a_kept_request_outlives_the_queue_that_it_lies_in(void **state) {
   (void)state;
   struct outcome o = { 0 };
@@ -362,6 +374,17 @@ static void a_kept_request_outlives_the_queue_that_it_lies_in(void **state) {
   assert_int_equal(o.len, 15000);
   assert_memory_equal(o.data, big + 1, 15000);
   forget(&o);
+}
+
+static void a_call_without_long_segments_is_copied(void **state) {
+  (void)state;
+  static const uint8_t params[100000] = { 1, [50000] = 2 };
+  world_prepare();
+  world->dir.base.params.limits.bulk_segs = 31; /* a quarter of them is less than a long one */
+  world_start();
+  echoes(params, sizeof(params));
+  assert_int_equal(world->dir.base.q->long_segs->fresh, 0);
+  assert_true(rn_quic_stats(world->dir.base.q)->long_segs_missed > 0);
 }
 
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup_slow, teardown_slow)
@@ -390,6 +413,7 @@ static void a_call_without_a_buffer_for_a_retry_is_still_forwarded(void **state)
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(a_call_without_a_buffer_for_a_retry_is_still_forwarded, teardown),
+    cmocka_unit_test_teardown(a_call_without_long_segments_is_copied, teardown),
     CASE(a_slow_client_holds_one_window_and_delays_no_other),
     CASE(worker_is_not_late_while_its_client_does_not_read),
     CASE(worker_that_refuses_an_item_has_not_failed),
@@ -400,6 +424,7 @@ int main(void) {
     CASE(large_items_get_through),
     CASE(most_packets_of_a_large_call_are_decrypted_in_place),
     CASE(a_sender_of_pieces_holds_one_long_segment),
+    CASE(a_client_leaves_half_of_the_long_segments),
     CASE(a_kept_request_outlives_the_queue_that_it_lies_in),
     cmocka_unit_test_setup_teardown(a_name_in_pieces_is_credited_once, setup_narrow, teardown),
     cmocka_unit_test_setup_teardown(a_request_that_begins_again_is_credited_once, setup_narrow,
