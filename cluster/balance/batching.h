@@ -94,7 +94,7 @@ static inline void batch_answered(struct rn_bal *b, const struct item *it,
   const uint64_t own_ns = rn_queueing_deduct(&m->queueing, took_ns);
   if (own_ns > RN_BATCH_SLOW_NS)
     rn_batch_slow(&m->batch, &p->pace, own_ns);
-  else if (rn_batch_answered(&m->batch, &p->pace))
+  else if (rn_batch_answered(&m->batch))
     rn_batch_end_block(&m->batch, batch_workers(b, t->method), now_ns);
   rn_pace_measure(&p->pace, took_ns, t->among);
   rn_queueing_measure(&m->queueing, &p->path, t->begin_ns, took_ns);

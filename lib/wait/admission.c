@@ -105,7 +105,7 @@ static void learn_batches(const struct rn_entry *e, uint64_t now_ns) {
   const uint64_t took_ns = now_ns - e->placed_ns;
   if (took_ns > RN_BATCH_SLOW_NS)
     rn_batch_slow(&d->batch, &d->pace, took_ns);
-  else if (rn_batch_answered(&d->batch, &d->pace))
+  else if (rn_batch_answered(&d->batch))
     rn_batch_end_block(&d->batch, (uint32_t)__builtin_popcountll(d->runners), now_ns);
   rn_pace_measure(&d->pace, took_ns, e->at_runner);
 }

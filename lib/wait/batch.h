@@ -20,7 +20,7 @@
 #define RN_BATCH_MOST       16u
 #define RN_BATCH_BLOCK      512u    /* answers over which the rate is measured */
 #define RN_BATCH_PAUSE_MOST 102400u /* answers */
-#define RN_PACE_PROOF       8       /* answers in a row that are not slow */
+#define RN_PACE_PROOF       8       /* quick answers since the last slow one */
 
 /* On a busy core, the scheduler alone delays some answers by 5 ms. */
 #define RN_BATCH_SLOW_NS  UINT64_C(10000000)
@@ -31,7 +31,7 @@
 /* A method at one receiver. */
 struct rn_pace {
   uint32_t each_ns; /* the least time of recent answers, for each call that was open; 0: none yet */
-  int32_t proof;    /* counts answers up to RN_PACE_PROOF */
+  int32_t proof;    /* counts quick answers up to RN_PACE_PROOF */
 };
 
 /* A method at all its receivers. */
@@ -51,6 +51,7 @@ static inline void rn_pace_measure(struct rn_pace *p, uint64_t took_ns, uint16_t
   if (ns == 0 || took_ns < ns * among)
     ns = took_ns / among;
   p->each_ns = (uint32_t)rn_batch_fewer(ns + 1, RN_BATCH_SLOW_NS);
+  p->proof += p->proof < RN_PACE_PROOF && took_ns <= among * RN_BATCH_WAIT_NS;
 }
 
 /* The receiver has turned a call back, or has lost it. It gets no batch for a block of answers. */
@@ -74,8 +75,7 @@ static inline void rn_batch_slow(struct rn_batch *b, struct rn_pace *p, uint64_t
 }
 
 /* A call was answered, and was not slow. True: call rn_batch_end_block now. */
-static inline bool rn_batch_answered(struct rn_batch *b, struct rn_pace *p) {
-  p->proof += p->proof < RN_PACE_PROOF;
+static inline bool rn_batch_answered(struct rn_batch *b) {
   b->pause -= b->pause > 0;
   return ++b->answers == RN_BATCH_BLOCK;
 }

@@ -230,6 +230,18 @@ TEST_WITH(a_worker_that_stays_slow_leaves_the_others_their_batches, begin, end) 
   assert_true(batched_beside_a_slow_worker(1000 * US) > 0);
 }
 
+static uint64_t first_erratically(uint32_t worker, uint32_t nth) {
+  static uint32_t calls;
+  if (worker != 0 || ++calls % 20 == 0)
+    return quickly(worker, nth);
+  return (calls % 20 == 1 ? 50000 : 3000) * US;
+}
+
+TEST_WITH(a_lucky_answer_of_a_slow_worker_begins_no_pause, begin, end) {
+  teach("quick", first_erratically);
+  assert_true(batched_of(2000) > 1000);
+}
+
 /* Each worker has one such call, so the strategy sees no difference between them. */
 static void expect_no_batch_behind(struct some *at, const char *method, uint64_t for_ns) {
   struct rn_bal_ticket t[WORKERS];
