@@ -36,6 +36,8 @@ INLINE void fetch_fields(const struct rn_quic_conn *c, const ngtcp2_conn *ng) {
   FETCH_UP_TO(ng->dcid.current.bytes_sent, ng->dcid.dtr);
   FETCH_UP_TO(ng->tx, ng->rx.path_challenge);
   FETCH(ng->local.settings.max_tx_udp_payload_size);
+  FETCH(ng->local.settings.ack_thresh);
+  FETCH(ng->local.settings.no_tx_udp_payload_size_shaping);
   FETCH_UP_TO(ng->local.transport_params.initial_max_stream_data_bidi_local,
               ng->local.transport_params.max_datagram_frame_size);
   FETCH(ng->remote.transport_params);
@@ -86,7 +88,6 @@ INLINE void step_rx(const struct rn_quic_conn *c, unsigned int step) {
   if (step == 0) {
     fetch_fields(c, ng);
     FETCH(c->q->seg_share->held[c->slot]);
-    FETCH(ng->local.settings.ack_thresh);
     FETCH(ng->remote.bidi.idtr.gap.gap.root);
     rn_preload(&ng->cubic, sizeof(ng->cubic));
     return;
