@@ -208,11 +208,13 @@ static void wear_key(struct play *p, struct rn_quic_conn *c, unsigned int left) 
   p->counts.key_updates++;
 }
 
-/* A packet with the current keys must be acknowledged first: RFC 9001 section 6.1. ngtcp2 does not
- * check that after an update by the peer. */
-static void update_keys(struct play *p, struct rn_quic_conn *c) {
-  if (p->worn || !conn_awake(c) ||
-      c->ng->pktns.rtb.largest_acked_tx_pkt_num < c->ng->pktns.crypto.tx.ckm->pkt_num)
+/* ngtcp2 cannot follow a second update while the ACK for its own first one is missing. Only tests
+ * update keys so often. Both sides may still begin the same update at once. */
+static void update_keys(struct play *p, struct rn_quic_conn *c, struct rn_quic_conn *other) {
+  if (p->worn || !conn_awake(c) || !conn_awake(other))
+    return;
+  if ((other->ng->flags & NGTCP2_CONN_FLAG_KEY_UPDATE_NOT_CONFIRMED) != 0 &&
+      other->ng->pktns.crypto.tx.ckm->flags == c->ng->pktns.crypto.tx.ckm->flags)
     return;
   p->counts.key_updates += rn_quic_conn_update_keys(c, net_now(p->net)) == RN_OK;
 }
@@ -254,7 +256,7 @@ static void take_step(struct play *p, enum step kind, uint8_t a, uint8_t b) {
   } else if (kind == KEYS && a >= 192 && p->counts.key_updates == 0) {
     wear_key(p, one->base.conn, a - 191u);
   } else if (kind == KEYS) {
-    update_keys(p, one->base.conn);
+    update_keys(p, one->base.conn, p->peers[(b + 1) % SIDES].base.conn);
   } else if (kind == MOVE) {
     move(p, a);
   } else if (kind == MTU) {
