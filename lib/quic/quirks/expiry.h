@@ -6,7 +6,7 @@
 #define EXPIRY_NEAR_RTT_NS 1000000u
 
 /* Whether the timer for the next packet would find no work. On a long path it has some even without
- * a frame: it tells congestion control that the sender is idle. On a short one the ACK does that. */
+ * a frame: it tells congestion control that the sender is idle. On a short one an ACK does so. */
 static inline bool expiry_is_idle(const struct rn_quic_conn *c) {
   const ngtcp2_conn *ng = c->ng;
   return rn_list_empty(&c->ready) && c->frames == NULL && c->confirmed &&
