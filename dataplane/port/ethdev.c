@@ -118,9 +118,10 @@ static int queues(struct rn_port *p, const struct rn_port_config *cfg, bool inte
   uint16_t rx_descs = cfg->rx_descs, tx_descs = cfg->tx_descs;
   if (err == 0)
     err = rte_eth_dev_adjust_nb_rx_tx_desc(p->ethdev, &rx_descs, &tx_descs);
-  /* A buffer that is freed soon is still in the cache when it is used again. */
+  /* A buffer that is freed soon is still in the cache when it is used again. The
+   * threshold needs the ring's true size, which virtio does not report and only vhost_user sets. */
   struct rte_eth_txconf tx = info.default_txconf;
-  if (model->frees_late)
+  if (model->frees_late && cfg->profile->driver == RN_CONFIG_DRIVER_vhost_user)
     tx.tx_free_thresh = (uint16_t)(tx_descs - SENT_MOST);
   for (uint16_t i = 0; i < rx_queues(cfg) && err == 0; i++) {
     struct rte_mempool *pool = p->pools[i % cfg->queues];
