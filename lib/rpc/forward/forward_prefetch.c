@@ -32,5 +32,6 @@ void fwd_prefetch(struct rn_quic_stream *const *streams, size_t count) {
     if (k->client != NULL)
       clients[client_count++] = k->client;
   }
-  rn_quic_streams_prefetch(clients, client_count);
+  if (client_count > 0)
+    rn_quic_streams_prefetch(clients, client_count);
 }
