@@ -171,7 +171,7 @@ struct result {
 
 static void measure(struct path *p, const struct options *o, struct load load, struct result *out) {
   const struct lan_host *host = p->director->host;
-  /* A director makes batches only after a block of answers from each worker. */
+  /* A director makes batches only after a block of answers, and some from each worker. */
   const bool learns = p->clients->answered == 0 || o->r.calls == 0;
   const uint64_t warm_up = (uint64_t)o->clients * load.outstanding * 4 +
                            (learns ? o->workers * RN_BATCH_BLOCK * 5 / 4 : 0);
