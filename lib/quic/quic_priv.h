@@ -367,8 +367,7 @@ struct rn_quic {
     size_t room; /* 0: there is no offer */
   } expected;
   uint64_t lent_bytes; /* rn_quic_stream_lend */
-  struct rn_slab *segs;
-  struct rn_slab *bulk_segs, *long_segs;
+  struct rn_slab *segs, *bulk_segs, *long_segs;
   /* How much of each pool a connection may have; the holder is its slot. */
   struct rn_share *stream_share, *seg_share, *bulk_share, *long_share, *heap_share;
   /* How much a client's prefix may have; the holder is its cell (admit.c). */
