@@ -155,7 +155,7 @@ def handlers(b):
     loads = {"64, 32 B": Load(), "16, 100 KB": Load(1, 16, 100_000), "1, 32 B": Load(outstanding=1), "1,000 calls/s, 32 B": open_load(1000)}
     with b.servers(WithApplication, Published, Grpc) as servers:
         for case in b.some(loads, ("64, 32 B",)):
-            yield case, {s.name: partial(b.call, s, replace(loads[case], method="app.echo" if s.name == "node" else "echo"), longer=2 if loads[case].rate else 1) for s in servers}
+            yield case, {s.name: partial(b.call, s, replace(loads[case], method="app.echo" if s.name == "node" else "echo"), longer=2 if loads[case].rate or loads[case].payload > 32 else 1) for s in servers}
 
 
 def udp(b):
