@@ -64,7 +64,8 @@ static inline void rn_queueing_measure(struct rn_queueing *q, struct rn_queueing
   const uint64_t now_ns = sent_ns + took_ns;
   const uint64_t gap_ns = now_ns - rn_batch_fewer(p->answered_ns, now_ns);
   if (sent_ns == p->sent_ns) {
-    q->gaps += q->gaps < RN_QUEUEING_BLOCK;
+    if (q->gaps < RN_QUEUEING_BLOCK)
+      q->gaps++;
     q->lower_ns = (q->lower_ns * (RN_QUEUEING_BLOCK - 1) + gap_ns) / RN_QUEUEING_BLOCK;
   }
   q->busy_ns += rn_batch_fewer(took_ns, gap_ns);
