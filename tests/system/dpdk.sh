@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Ports of the driver dpdk: a node on a tap interface, called by the kernel's own client; on a
-# memif, in both roles; and on a ring, which is connected to nothing.
+# memif, in both roles; on virtio; and on a ring, which is connected to nothing.
 # Prints "ok NAME" or "not ok NAME: why" lines.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
@@ -51,6 +51,12 @@ check 'a node starts on the other side of a memif' start "$(memif client)"
 check 'memif: the server'\''s calls are answered' within 10 answered
 kill_client
 check 'memif: the node ends' stop_node 4
+
+start_client 192.0.2.1:8080 "vhost_user:backend_server:$work/shared/v.sock,192.0.2.9/24"
+within 10 test -S "$work/shared/v.sock"
+check 'a node starts on a virtio ring that is shorter than port.tx_descriptors' start "net_virtio_user0,path=$work/shared/v.sock"
+check 'virtio: the node ends' stop_node 4
+kill_client
 
 check 'a node starts on a ring' start net_ring0
 check 'ring: the node ends' stop_node 4
