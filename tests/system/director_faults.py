@@ -141,7 +141,7 @@ def a_draining_worker_moves_no_client(world):
         begin_drain(shop, shop.worker, holder)
         refused = shop.worker.total("rpc", "errors_draining")
         for how, method in ("call", "job"), ("stream", "jobs"):
-            now = caller.does(how, method, PATIENCE_S)
+            now = caller.does(how, method, 10)  # it waits for another worker until its deadline
             check(now["error"] and now["server"] == a.addr and now["moves"] == 0, f"after a {how}: {now}")
         until(lambda: shop.worker.total("rpc", "errors_draining") > refused, PATIENCE_S, "the worker has refused none of these")
 
