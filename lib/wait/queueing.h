@@ -1,9 +1,9 @@
 /* lib/wait/queueing.h: tells a handler's own time from queueing, by the times of answers alone. So
  * it works with any worker. The handler's own time lies between two bounds:
  *
- *   two calls of one turn |-- the path --|-- queueing --|-- first handler --|-- second handler --|
- *                                                                        answer               answer
- *                         |<--------------------------- busy time ------------------------------>|
+ *   two calls of one turn |-- the path --|-- queueing --|-- first handler --|- second handler -|
+ *                                                                        answer             answer
+ *                         |<--------------------------- busy time ---------------------------->|
  *
  *   lower  The gap between the answers to calls that were sent together. They share the path and
  *          all queues, so it is exact, unless the worker sends several answers at once.
