@@ -11,7 +11,7 @@ import json
 import os
 import subprocess
 import sys
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -19,7 +19,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "bench/system"))
 from cases import case, long_case, main, note
 from emulated import Link
-from nodes import BUILD, PATIENCE_S, check
+from nodes import BUILD, PATIENCE_S, check, until
+from switch import Switch
 
 BENCH = f"{BUILD}/tools/bench/rpcnet-bench"
 MBIT = 20
@@ -99,6 +100,21 @@ def a_port_reaches_all_lcores_or_warns(world):
         check([lcore["connections"] > 0 for lcore in wire["lcores"]] == [True, True] and not wire["uneven"], f"{more}: {wire}")
     uneven = report(start(client, f"{words} --shared-port"))["wire"]["uneven"]
     check("1 of the node's 2 lcores" in str(uneven), uneven)
+
+
+@long_case
+def a_port_leaves_no_connection_behind(world):
+    """The switch shares the client's core, so the last frames are still in the ring when the client ends."""
+    with ExitStack() as stack:
+        node, client, switch = world.add("node", limits=None), world.place(), Switch(stack, BUILD, 1, 1500)
+        switch.plug_node(node)
+        port = " ".join(switch.plug_client(client))
+        client.enter += ["taskset", "-c", "1"]
+        node.start()
+        for _ in range(15):
+            report(start(client, f"throughput {node.addr} --duration 0.2 --warmup 0 --outstanding 1 -c 500 {port}"))
+        until(lambda: node.total("quic", "conns") == 0, PATIENCE_S, "all connections have ended")
+        check(node.total("quic", "closed_idle") == 0, f"{node.total('quic', 'closed_idle')} connections ended by the idle timeout")
 
 
 @long_case

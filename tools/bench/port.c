@@ -28,6 +28,7 @@
 #define TIDY_NS     UINT64_C(200000000)
 #define UDP_PORTS   64u /* the most that a port takes */
 #define LINK_MS     15000u
+#define LINGER_MS   50u
 #define ASKS_MAX    10000u          /* a millisecond each */
 #define ASKS_ENOUGH (4 * UDP_PORTS) /* further ones, once each queue has a UDP port */
 #define NOTES       16u
@@ -428,9 +429,19 @@ static void io_wait(void *ctx, uint64_t wait_ns) {
   rn_link_awake(p->link);
 }
 
+/* Closing the port drops what is still in its ring, and the last frames end our connections. Without
+ * them, a node counts these against the next run. Not each driver tells when it has sent them. */
+static void linger(struct bench_port *p) {
+  for (unsigned int ms = 0; p->link != NULL && ms < LINGER_MS; ms++) {
+    rn_link_flush(p->link, rn_sys_now_ns());
+    poll(NULL, 0, 1);
+  }
+}
+
 static void io_close(void *ctx) {
   struct bench_port *p = ctx;
   struct device *dev = p->device;
+  linger(p);
   rn_link_fini(p->link);
   free(p->link);
   if (p->kernel.ifindex != 0)
