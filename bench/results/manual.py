@@ -42,6 +42,7 @@ def guide_table(run: Run) -> str:
 def conditions(run: Run) -> str:
     most = max((len(rounds) for cases in run["rounds_of"].values() for ways in cases.values() for rounds in ways.values()), default=0)
     more = f" Where a target depends on a small difference, its servers have up to {most} rounds, some of them shorter." if most > run["rounds"] else ""
+    more += "".join(f" The part `{part}` is from a run of its own on the same machine, with commit {of['commit']}." for part, of in run.get("run_apart", {}).items())
     return (f"The run is of commit {run['commit']} and of {run['date']}, and has {run['rounds']} rounds of {run['seconds']:g} s for each figure. Loads with few calls, "
             f"many clients or a long link have longer rounds.{more} The machine is virtual, with {machine(run)}. "
             f"It {'was otherwise idle' if was_idle(run) else 'had other work'} when the run began.")

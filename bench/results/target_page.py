@@ -31,6 +31,9 @@ NOTES = (
          "The client of gRPC C++ takes more time for a call than the servers, so its calls arrive a few at a time. Each such group wakes gateway, node and service in turn, "
          "which costs about as much as a lone call. The kernel then takes the largest share of the servers' time. "
          "While the servers keep their core busy, a cheaper wake only makes the groups smaller. So the lever is to wait for larger groups, which `--tick` does. It delays calls, so it is off by default."),
+    Note("Direct calls of 1 KB", ("bench/run --only payloads direct echo, 1 KB",),
+         "The node waits for its client during much of this load, and its polling counts as CPU time. So the rounds differ far more than the two builds do. "
+         "No further lever is known. Runs of packets and long send buffers serve only larger messages, and batches and the prefetch of connections only directors or many clients."),
     Note("Handshakes", ("bench/run --only handshakes",),
          "No lever is known. OpenSSL takes the largest share of the lcore's time. Leaving out session tickets saves nothing."),
     Note("Ten workers", ("bench/run --only guide",), "The clients and eleven nodes share the machine's cores. No lever is known that reaches this target on two cores."),

@@ -168,7 +168,8 @@ def targets(medians, left_out=(), chosen=TARGETS, rounds=None):
             yield {**row, "met": "failed" if causes & failed else None}
             continue
         flawed = any(f"{part}, {case}, {who}" in failed or medians[part][case][who].get("errors", {}).get("max") for part, case, who in found.asked)
-        texts = (spread(vars(value), t.show), value.of, "some calls or rounds failed on one of the sides" if flawed else "")
+        is_near_miss = not meets(value, t.order, t.bound) and t.show(value.median) == t.show(t.bound)
+        texts = (spread(vars(value), t.show), f"median {value.median:.4g}" if is_near_miss else "", value.of, "some calls or rounds failed on one of the sides" if flawed else "")
         yield {**row, "found": ", ".join(filter(None, texts)), "met": "met" if meets(value, t.order, t.bound) else "missed", "from": found.asked}
 
 
