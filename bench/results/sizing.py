@@ -100,5 +100,5 @@ They follow from the CPU time of a call {source}
 
 {table}
 
-A director's port carries each request and response twice, so it is full at half as many calls as a worker's. The figures have no reserve, and no time for your handler.
+A director's port carries each request and response twice, so it is full at half as many calls as a worker's. The figures have no reserve, and no time for your handler. On a virtual machine they can differ by a factor of two between runs.
 """

@@ -93,6 +93,10 @@ def cells(run: Run, row: Row) -> list[str]:
     return [shown, NO_RESULT if set(theirs.values()) == {None} else peers or "-", verdict(ours, list(theirs.values()), q.more_is_better)]
 
 
+def parts_apart(run: Run) -> str:
+    return "".join(f" The {part} rows are from a run of their own, so do not compare them with the others." for part in run.get("run_apart", {}))
+
+
 def terms(run: Run) -> str:
     rate, p99 = (median(run, "guide", THOUSAND, "node", q.key) for q in (RATE, P99))
     direct = f" With direct calls to the workers' built-in echo, it reaches {count(rate)} calls a second and a p99 of {time_of(p99)}." if rate and p99 else ""
@@ -141,7 +145,7 @@ def against_guide(run: Run) -> str:
 def first_screen(run: Run, tables: Sequence[Table]) -> str:
     lost = "\n".join(worst_losses(tables))
     lost = f"**Where rpcnet loses.** Of {link('What falls short', 'all its losses')}, these are the largest in each table:\n\n{lost}" if lost else "No peer leads in this run."
-    return f"""These are medians of one run of `bench/run`, with commit {run['commit']} on {run['cores']} cores of {run['cpu']}, over virtual links. {terms(run)}
+    return f"""These are medians of one run of `bench/run`, with commit {run['commit']} on {run['cores']} cores of {run['cpu']}, over virtual links.{parts_apart(run)} {terms(run)}
 
 {linked_table(run, ROWS)}{not_measured(run)}
 
@@ -172,5 +176,5 @@ def headline(run: Run) -> str:
     """The README's block."""
     return (f"{markdown(TITLES, ([row.what, *cells(run, row)] for row in ROWS if row.in_readme))}{not_measured(run)}\n\n"
             f"{terms(run)}\n\n"
-            f"The figures are medians of [one run of {run['date']}](docs/benchmarks.md#method), on {run['cores']} cores of {run['cpu']}, over veth pairs unless a row says virtio."
+            f"The figures are medians of [one run of {run['date']}](docs/benchmarks.md#method), on {run['cores']} cores of {run['cpu']}, over veth pairs unless a row says virtio.{parts_apart(run)}"
             f"{lone_calls(run)}{memory_costs(run)}\n")

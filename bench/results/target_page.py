@@ -33,6 +33,7 @@ NOTES = (
          "While the servers keep their core busy, a cheaper wake only makes the groups smaller. So the lever is to wait for larger groups, which `--tick` does. It delays calls, so it is off by default."),
     Note("Direct calls of 1 KB", ("bench/run --only payloads direct echo, 1 KB",),
          "The node waits for its client during much of this load, and its polling counts as CPU time. So the rounds differ far more than the two builds do. "
+         "The kernel and the entry to system calls take over half of the node's time, and no function of ours more than 5 %. "
          "No further lever is known. Runs of packets and long send buffers serve only larger messages, and batches and the prefetch of connections only directors or many clients."),
     Note("Handshakes", ("bench/run --only handshakes",),
          "No lever is known. OpenSSL takes the largest share of the lcore's time. Leaving out session tickets saves nothing."),
