@@ -429,8 +429,8 @@ static void io_wait(void *ctx, uint64_t wait_ns) {
   rn_link_awake(p->link);
 }
 
-/* Closing the port drops what is still in its ring, and the last frames end our connections. Without
- * them, a node counts these against the next run. Not each driver tells when it has sent them. */
+/* Closing the port drops what is in its ring, and the last frames end our connections. Without
+ * them, a node counts these against the next run. Few drivers tell when it has sent them. */
 static void linger(struct bench_port *p) {
   for (unsigned int ms = 0; p->link != NULL && ms < LINGER_MS; ms++) {
     rn_link_flush(p->link, rn_sys_now_ns());
