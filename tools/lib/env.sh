@@ -210,7 +210,8 @@ rn_progress() {
 # rn_build NAME [TARGET...]: builds build/NAME, or only these targets, and sets the directory up if it does
 # not exist or has other options. NAME: debug (gcc, ASan and UBSan for all but ngtcp2), clang, or release (LTO, symbols
 # kept); for tools/demo also demo (a node alone, compiled as quickly as is useful); for tools/pgo also train (programs that count what runs) and pgo (release, optimised by these
-# counts); for tools/coverage also coverage. Cross-compiled: arm64 (for tests) and arm64-release.
+# counts); for tools/coverage also coverage; for tools/fuzz also fuzz, and fuzzcov for tests/fuzz/coverage.
+# Cross-compiled: arm64 (for tests) and arm64-release.
 # Prints the errors and returns non-zero if the build fails.
 rn_build() {
   local cc=gcc cache=ccache ld='' env=(--build) start=$SECONDS targets=${*:2} options
@@ -231,6 +232,10 @@ rn_build() {
   pgo) options=("${release[@]}" -Dwerror=false -Db_pgo=use "-Dc_args=-Wno-missing-profile -fprofile-partial-training") ;;
   # Some tests have threads, so the counters are atomic.
   coverage) options=(-Dfault_injection=true -Ddebug=false -Doptimization=0 -Db_coverage=true -Dc_args=-fprofile-update=atomic -Dwerror=false -Dngtcp2:optimization=2 -Dngtcp2:b_coverage=false) ;;
+  # All code, ngtcp2 too, tells libFuzzer which branches it takes.
+  fuzz) cc=clang ld=mold env=() options=(-Dfault_injection=true -Ddebug=false -Doptimization=2 '-Db_sanitize=address,undefined' -Db_lundef=false
+    '-Dc_args=-fsanitize=fuzzer-no-link -fno-sanitize-recover=undefined -gline-tables-only') ;;
+  fuzzcov) cc=clang env=() options=(-Dfault_injection=true -Ddebug=false -Doptimization=0 '-Dc_args=-fprofile-instr-generate -fcoverage-mapping' -Dc_link_args=-fprofile-instr-generate) ;;
   arm64) env=(--cross) options=("${for_arm[@]}" -Dfault_injection=true -Ddebug=false -Doptimization=1) ;;
   arm64-release) env=(--cross) options=("${release[@]}" "${for_arm[@]}") ;;
   *) rn_die "there is no build $1" ;;
