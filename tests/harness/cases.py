@@ -1,21 +1,22 @@
-"""Runs the cases of a test program, and prints their lines. main() gives each case a world of its own
-(nodes.py): a case takes the world, and the options if it wants them. Other programs use report()."""
+"""Declares the cases of a test program. pytest runs them, with the fixtures of tests/conftest.py, and main() starts it.
+
+A program that cannot use pytest, because it runs outside the build environment, prints its lines with report()."""
 
 import argparse
 import asyncio
-import concurrent.futures
-import contextlib
 import fnmatch
 import inspect
-import io
-import multiprocessing
+import os
+import shlex
 import sys
 import traceback
 
-from entry import enter
-from nodes import Failed, World
+import evidence
+from entry import PROGRAM, enter
+from nodes import Failed
 
 CASES = []
+evidence.expect_verdicts()
 
 
 class Skipped(Exception):
@@ -23,6 +24,8 @@ class Skipped(Exception):
 
 
 def case(function):
+    """The arguments of a case name fixtures. It may be async. Text that it returns is added to its line "ok"."""
+    function.__test__ = True
     CASES.append(function)
     return function
 
@@ -33,19 +36,45 @@ def long_case(function):
     return case(function)
 
 
+def fixture(function=None, **options):
+    """As pytest.fixture. A program also starts on machines without pytest, and enters the build environment from there."""
+    if "pytest" in sys.modules:
+        return sys.modules["pytest"].fixture(function, **options)
+    return function or (lambda later: later)
+
+
+def each(name, values, ids=None):
+    """Runs a case once for each value of this argument, as pytest.mark.parametrize."""
+    return sys.modules["pytest"].mark.parametrize(name, values, ids=ids) if "pytest" in sys.modules else lambda function: function
+
+
 def note(text):
     print(f"# {text}")
 
 
-def verdict(name, why, more=""):
+def wanted():
+    """The patterns of the cases that tools/test has asked for."""
+    return os.environ.get("RPCNET_CASES", "").splitlines()
+
+
+def matches(name, patterns):
+    """The name of a case also chooses all its variants, such as NAME[udp]."""
+    return not patterns or any(pattern in (name, name.partition("[")[0]) or fnmatch.fnmatchcase(name, pattern) for pattern in patterns)
+
+
+def verdict(name, why, more="", details=()):
     """Prints the line of a test, which has passed if `why` is empty. Returns whether it has. more: the rest of the line "ok"."""
-    print(f"not ok {name}: {why}\n" if why else f"ok {name}{more}\n", end="", flush=True)  # one write, for threads
+    lines = [f"not ok {name}: {why}", *(f"# {line}" for line in (*details, *evidence.keep(name)))] if why else [f"ok {name}{more}"]
+    print("".join(f"{line}\n" for line in lines), end="", flush=True)  # one write, for threads
     return not why
 
 
 def report(name, function, *arguments, more="", logs=list):
     """Runs a case, which may be async, and prints its line. Returns whether it passed. more: as for verdict(), or a
     function that makes it from the case's result. logs: returns lines to print after a failure."""
+    if not matches(name, wanted()):
+        print(f"# left out: {name}\n", end="", flush=True)
+        return True
     try:
         result = function(*arguments)
         result = asyncio.run(result) if inspect.iscoroutine(result) else result
@@ -53,10 +82,8 @@ def report(name, function, *arguments, more="", logs=list):
         print(f"skip {name}: {why}\n", end="", flush=True)
         return True
     except Exception as why:  # a case that raises has failed; the others go on
-        verdict(name, str(why) or repr(why))
         trace = [] if isinstance(why, Failed) else traceback.format_exc().splitlines()
-        print("".join(f"# {line}\n" for line in (*trace, *logs())), end="", flush=True)
-        return False
+        return verdict(name, str(why) or repr(why), details=[*trace, *logs()])
     return verdict(name, None, more(result) if callable(more) else more)
 
 
@@ -74,37 +101,28 @@ def matching(options):
     return [one for one in CASES if any(fnmatch.fnmatch(one.__name__, c) for c in options.case) and (options.long or not hasattr(one, "long"))]
 
 
-def run_case(one, options):
-    with World() as world:
-        return report(one.__name__, one, *(world, options)[:one.__code__.co_argcount], logs=world.logs if options.logs else list)
-
-
-def run_buffered(index, options):
-    """As run_case(), in a process of the pool. Returns its result and what it printed."""
-    with contextlib.redirect_stdout(io.StringIO()) as out:
-        return run_case(CASES[index], options), out.getvalue()
-
-
-def side_by_side(chosen, options):
-    """Yields the result of each case. The last cases of a file are its longest, so they start first."""
-    with concurrent.futures.ProcessPoolExecutor(options.jobs, multiprocessing.get_context("fork")) as pool:
-        for done in concurrent.futures.as_completed([pool.submit(run_buffered, CASES.index(one), options) for one in reversed(chosen)]):
-            passed, text = done.result()
-            print(text, end="", flush=True)
-            yield passed
-
-
-def main(description, **environment):
-    """Runs the cases that the command line selects. environment: the arguments of enter()."""
+def command_line(description):
+    """The options that all programs have. A program may add its own, and parse them when it is imported."""
     parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--long", action="store_true")
-    parser.add_argument("--logs", action="store_true", help="the nodes' logs after a failure")
+    parser.add_argument("--long", action="store_true", help="also the long cases, with larger counts, and claims about speed")
+    parser.add_argument("--logs", action="store_true", help="print the end of the nodes' logs after a failure")
     parser.add_argument("--jobs", type=int, default=1, metavar="N", help="cases that run side by side")
-    parser.add_argument("case", nargs="*", default=["*"])
-    options = parser.parse_args()
-    chosen = matching(options)
-    if not chosen:
-        parser.error(f"no such case, or only with --long: {' '.join(options.case)}")
+    parser.add_argument("case", nargs="*", help="names or patterns; default: all")
+    return parser
+
+
+def main(parser, **environment):
+    """Becomes pytest, which imports the program again. parser: from command_line(), or the description for it.
+    environment: the arguments of enter()."""
+    options = (command_line(parser) if isinstance(parser, str) else parser).parse_intermixed_args()
+    patterns = options.case or wanted()
+    if not options.long and any(hasattr(one, "long") and one.__name__ in (name.partition("[")[0] for name in patterns) for one in CASES):
+        os.execv(sys.executable, [sys.executable, "-B", PROGRAM, "--long", *sys.argv[1:]])
     enter(**environment)
-    results = list(side_by_side(chosen, options)) if options.jobs > 1 else [run_case(one, options) for one in chosen]
-    return 0 if all(results) else 1
+    rest = sys.argv[:0:-1]
+    for word in options.case:
+        rest.remove(word)
+    os.environ.pop("RPCNET_CASES", None)
+    processes = ["-n", str(options.jobs), "--maxschedchunk=1"] if options.jobs > 1 else ["-s"]
+    os.execv(sys.executable, [sys.executable, "-B", "-P", "-m", "pytest", PROGRAM, "--lines", "-qq", "--no-summary", "-o", "console_output_style=classic",
+                              *processes, f"--with={shlex.join(reversed(rest))}", *(f"--case={word}" for word in patterns)])

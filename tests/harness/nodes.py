@@ -5,12 +5,12 @@ import contextlib
 import json
 import os
 import select
-import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import time
+
+import evidence
 
 BUILD = os.environ.get("RPCNET_BUILD", "build/release")
 DRIVER = os.environ.get("RPCNET_DRIVER")  # of nodes that name none
@@ -119,8 +119,7 @@ class World:
 
     def __init__(self, certs=None, build=BUILD):
         self.build, self.places, self.nodes = build, [], []
-        self.work = tempfile.mkdtemp(prefix="rpcnet-")
-        os.chmod(self.work, 0o755)
+        self.work = evidence.directory()
         self.certs = certs or f"{self.work}/tls"
         if not certs:
             run("tools/certs", self.certs)
@@ -163,7 +162,7 @@ class World:
             node.end()
         for namespace in (*self.places, self.bridge):
             namespace.end()
-        shutil.rmtree(self.work, ignore_errors=True)
+        evidence.release(self.work)
 
 
 class Node:

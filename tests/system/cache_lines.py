@@ -110,4 +110,5 @@ def udp(world):
     expect_no_false_sharing(world, "udp")
 
 
-sys.exit(main(__doc__))
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

@@ -27,7 +27,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from call_all import from_each  # noqa: E402
 from cases import case, long_case, main, note  # noqa: E402
-from nodes import BUILD, PATIENCE_S, TIMED, check, timely, until  # noqa: E402
+from nodes import BUILD, LONG, PATIENCE_S, TIMED, check, timely, until  # noqa: E402
 
 # ---- nodes ----
 
@@ -527,10 +527,10 @@ def call_all_asks_everybody(world):
 
 
 @case
-def workers_restart_in_turn(world, options):
+def workers_restart_in_turn(world):
     """Each worker is stopped and started again, one after the other, under 1,000 calls and 100 new
     connections a second. No call fails, and no client loses its connection."""
-    seconds, restarts = (160, 40) if options.long else (15, 3)
+    seconds, restarts = (160, 40) if LONG else (15, 3)
     first, nodes = director(world, 3)
     steady = from_client(world, "tests/system/steady", first.addr)
     words = f"--connections 50 --rate 100 --duration {seconds} --timeout {timely(10)} --json --quiet"
@@ -579,10 +579,10 @@ def control_that_knows_nobody_takes_nothing_away(world):
     check(total(load, "errors") == 0, f"{total(load, 'errors')} errors of {total(load, 'calls')} calls")
 
 
-def faults(world, options, **route):
+def faults(world, **route):
     """Runs a load during faults: one worker is killed, one frozen, one cut off, one drained, and
     one joins. The director's control is killed too. Returns the director, and the figures of each run of the client."""
-    seconds, rate = (60, 20000) if options.long else (32, 2000)
+    seconds, rate = (60, 20000) if LONG else (32, 2000)
     first, nodes = director(world, 5, **route)
     if not route.get("idempotent"):  # else a begun call fails only at its timeout, during a later step
         first.configure(director={"silence_timeout": "3s"})
@@ -631,20 +631,20 @@ def another_cluster_takes_an_address(world):
 
 
 @case
-def faults_idempotent(world, options):
+def faults_idempotent(world):
     """No error reaches the client."""
-    _, load = faults(world, options, idempotent=True, try_timeout="250ms")
+    _, load = faults(world, idempotent=True, try_timeout="250ms")
     check(total(load, "errors") == 0, f"{total(load, 'errors')} errors of {total(load, 'calls')} calls")
 
 
 @case
-def faults_once(world, options):
+def faults_once(world):
     """The only calls that fail were in flight on a worker that was killed, frozen or cut off."""
-    first, load = faults(world, options)
+    first, load = faults(world)
     errors, lost = total(load, "errors"), first.total("forward", "errors_broken")
     check(errors <= lost, f"{errors} errors, but only {lost} calls were lost with their worker")
     # For each of the three workers, at most the calls of 10 ms, or of the time that calls take here.
-    check(not options.long or errors <= 3 * 20000 * min(max(0.01, load[0]["p99_us"] / 1e6), 0.1), f"{errors} errors of {total(load, 'calls')} calls")
+    check(not LONG or errors <= 3 * 20000 * min(max(0.01, load[0]["p99_us"] / 1e6), 0.1), f"{errors} errors of {total(load, 'calls')} calls")
 
 
 def cpu_seconds(pids):

@@ -225,4 +225,5 @@ def directors_of_the_last_release(world):
     check(all(w.total("rpc", "errors_unknown") == 0 for w in cluster.workers), "a worker was asked for the directors")
 
 
-sys.exit(main(__doc__))
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

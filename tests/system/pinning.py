@@ -67,4 +67,5 @@ def control_keeps_off_a_listed_core_too(world):
     check(found == (core, {core}, others, others), str(found))
 
 
-sys.exit(main(__doc__))
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

@@ -41,7 +41,7 @@ def main():
         site = use_package(work)
         sys.path.append(str(packages))
         os.environ["PYTHONPATH"] += f":{packages}"
-        for path in HERE / "python/helpers.py", HERE.parent / "harness/nodes.py", HERE.parent / "harness/python_site.py":
+        for path in HERE / "python/helpers.py", HERE.parent / "harness/evidence.py", HERE.parent / "harness/nodes.py", HERE.parent / "harness/python_site.py":
             (site / path.name).symlink_to(path)  # for the scripts of the cases
         generate_python(ROOT / "examples/kv.rpc.rs", site)
         generate_python(HERE / "python/shapes.rpc.rs", site, "--codec", "json")

@@ -19,7 +19,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from cases import case, main, note
-from nodes import PATIENCE_S, PORT, Failed, check, until
+from nodes import LONG, PATIENCE_S, PORT, Failed, check, until
 from wiring import Wire, add_address, endpoint, inside, sysctl, unplug
 
 
@@ -183,9 +183,9 @@ def port_is_free(place):
 
 
 @case
-def a_node_sends_as_the_kernel_does(world, options):
+def a_node_sends_as_the_kernel_does(world):
     first, tally = int(os.environ.get("RPCNET_SEED", 1)), collections.Counter()
-    seeds = range(first, first + (200 if options.long else 3))
+    seeds = range(first, first + (200 if LONG else 3))
     for seed in seeds:
         compare(world, seed, tally)
     note(f"{len(seeds)} set-ups, peers: {dict(tally)}")

@@ -27,7 +27,7 @@ from entry import enter  # noqa: E402
 
 enter(usage=False)
 from cases import case, long_case, main, note  # noqa: E402
-from nodes import BUILD, PATIENCE_S, PORT, check, run, timely, until  # noqa: E402
+from nodes import BUILD, LONG, PATIENCE_S, PORT, check, run, timely, until  # noqa: E402
 from quic_peer import Target  # noqa: E402
 from relay import Relay  # noqa: E402
 
@@ -95,9 +95,9 @@ def expect_resumed(what, seen, least):
 
 
 @case
-def the_library_resumes(world, options):
+def the_library_resumes(world):
     first, other = start(world, "first", "other")
-    runs = 200 if options.long else 10
+    runs = 200 if LONG else 10
     redial(world, first.addr, 1)
     for what, node, change in (("same node", first, None), ("another node", other, None), ("data plane restarted", first, restart_dataplane),
                                ("node restarted", first, lambda n: (n.kill(), n.start()))):  # fmt: skip
@@ -263,11 +263,11 @@ def aioquic_takes_early_data(world):
 
 
 @case
-def honest_flights_are_accepted(world, options):
+def honest_flights_are_accepted(world):
     (node,) = start(world, "node", lcores={"count": 2}, **EARLY)
 
     def measure():
-        return bench(node.addr, "--early", "--rate", 1000, "--connections", 32, seconds=10 if options.long else 1)
+        return bench(node.addr, "--early", "--rate", 1000, "--connections", 32, seconds=10 if LONG else 1)
 
     r, _ = until(lambda: (r := measure()) and counters(node)["early_accepted"] >= 100 and r, PATIENCE_S, "100 flights are accepted")
     seen = ask_counters(node)
@@ -293,10 +293,10 @@ def ways_to_each_lcore(node, place):
 
 
 @case
-def replayed_flights_never_run(world, options):
+def replayed_flights_never_run(world):
     """The client's address is one of the two that the copies come from. Nothing stops them before TLS:
     no Retry, and room for all handshakes."""
-    count = 1000 if options.long else 100
+    count = 1000 if LONG else 100
     roomy = {"lcores": {"count": 2}, "quic": {"retry": "never"}, "limits": {"connections": 4096, "connection_heap": "256MiB"}}
     home, other = start(world, "home", "other", **roomy, **EARLY)
     places = (world.place(), world.clients)
@@ -316,7 +316,7 @@ def replayed_flights_never_run(world, options):
 
     def replay(node, verdict, requests):
         def refused():  # on a slow machine, a flight may get too old before its copies are sent
-            return [lcore["quic"][verdict] + (0 if options.long else lcore["quic"]["early_refused_stale"]) for lcore in node.counters()]
+            return [lcore["quic"][verdict] + (0 if LONG else lcore["quic"]["early_refused_stale"]) for lcore in node.counters()]
 
         before = refused()
         judged = lambda: [now - n for now, n in zip(refused(), before)]  # noqa: E731

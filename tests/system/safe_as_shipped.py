@@ -156,4 +156,5 @@ def commands_outlast_control(world):
     check(own_entry(node)["state"] == "alive" and tags_of(node) == {"zone": "c", "rack": "2", "gpu": "yes"}, own_entry(node))
 
 
-sys.exit(main(__doc__))
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

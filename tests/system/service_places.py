@@ -142,4 +142,5 @@ def a_hundred_long_answers_through_a_director(world: World) -> None:
         long_messages_arrive(s, 0, 100, director)
 
 
-sys.exit(main(__doc__))
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

@@ -183,4 +183,5 @@ def a_full_list_is_counted_and_keeps_no_service_out(world):
             until(lambda node=node, place=place: "Hello" in call(place, node.addr, "greet", "Ada").communicate()[0], PATIENCE_S, "a new service answers")
 
 
-sys.exit(main(__doc__))
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

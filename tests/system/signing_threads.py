@@ -48,4 +48,5 @@ def threads_sign_in_the_sandbox_while_the_key_changes(world):
     check(not any(lost.values()) and node.total("quic", "sign_failures") == 0, f"signatures were lost: {lost}")
 
 
-sys.exit(main(__doc__))
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

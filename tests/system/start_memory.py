@@ -65,4 +65,5 @@ def thirty_two_lcores_start_small(world):
     expect_at_most(world.add("node", limits=None, lcores={"count": 32}, cluster={"enabled": True}, director=director), 200)
 
 
-sys.exit(main(__doc__))
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

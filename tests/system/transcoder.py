@@ -107,4 +107,5 @@ def one_event_at_a_time(world):
             studio.await_routes("transcode", studio.workers)
 
 
-sys.exit(main(__doc__))
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

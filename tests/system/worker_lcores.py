@@ -100,4 +100,5 @@ def few_dial_ports_are_dealt_to_the_lcores(world):
         node.await_counters()
 
 
-sys.exit(main(__doc__))
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

@@ -9,6 +9,9 @@ chmod 755 "$work"
 log=$work/log # the tested program's log; its end is shown when a check fails
 failures=0
 patience=1 # `within` waits this many times as long
+program_arguments=("$@")
+mapfile -t wanted_checks < <(printf %s "${RPCNET_CASES:-}") # patterns, from tools/test
+unset RPCNET_CASES
 
 # timed COMMAND...: runs it only if claims about speed are checked.
 timed() { [ -z "${RPCNET_TIMED:-}" ] || "$@"; }
@@ -27,15 +30,45 @@ cleanup() {
 }
 trap cleanup EXIT
 
-# verdict NAME STATUS WHY
+# keep_evidence NAME: copies the files of $work, and prints the command that repeats the check. A program
+# can define collect_evidence, to put more files there first. tests/harness/evidence.py does this for Python.
+keep_evidence() {
+  local program=${0##*/} name=${1//[^A-Za-z0-9_.-]/_} kept settings=''
+  ! declare -F collect_evidence >/dev/null || collect_evidence >/dev/null 2>&1
+  kept=build/test/failed/${program%.sh}
+  if mkdir -p "$kept" && kept=$(mktemp -d "$kept/${name:0:80}.XXXXXXXX") && chmod 755 "$kept"; then
+    (cd "$work" && find . -xdev -type f ! -perm /111 -size -16M -exec cp --parents -t "$OLDPWD/$kept" {} + 2>/dev/null)
+    echo "# kept: $kept"
+  fi
+  [ -z "${RPCNET_TIMED:-}" ] || settings='RPCNET_TIMED=1 '
+  echo "# repeat: ${settings}tools/test --build ${RPCNET_BUILD:-build/release} ${0#"$PWD"/} ${1@Q}${program_arguments[*]:+ -- ${program_arguments[*]@Q}}"
+}
+
+# is_wanted NAME: true if tools/test has asked for all checks, or for this one. A name is wanted only once.
+is_wanted() {
+  local i
+  [ ${#wanted_checks[@]} != 0 ] || return 0
+  for i in "${!wanted_checks[@]}"; do
+    [ "$1" != "${wanted_checks[i]}" ] || { unset 'wanted_checks[i]' && last_check=$((${#wanted_checks[@]} == 0)); return 0; }
+    # shellcheck disable=SC2053 # it is a pattern
+    [[ $1 != ${wanted_checks[i]} ]] || return 0
+  done
+  return 1
+}
+
+# verdict NAME STATUS WHY. Checks build on each other, so those before a wanted one run too, and count if they fail.
 verdict() {
+  local last_check=0 line="ok $1"
+  is_wanted "$1" || line="# left out: $1"
   if [ "$2" = 0 ]; then
-    echo "ok $1"
+    echo "$line"
   else
     echo "not ok $1: $3"
     failures=$((failures + 1))
     sed 's/^/  | /' "$log" 2>/dev/null | tail -n 30
+    keep_evidence "$1"
   fi
+  [ $last_check = 0 ] || exit $((failures > 0))
 }
 
 # check NAME COMMAND...: ok if the command succeeds; otherwise its output is the reason.
