@@ -159,15 +159,17 @@ rn_cross_env() {
 
 # rn_env STAGE: prints the name of the stage's image. Makes it, unless an image of a larger stage
 # exists. Each of the stages peers, guest, kubernetes, monitoring, clients, coverage and package serves one script: tools/in-env --help.
+# With RPCNET_LEAN=1, guest has no Docker and package no lintian, so that they are made sooner.
 rn_env() {
   local tag stage stages=(node build quick test interop)
   case $1 in
   peers) rn_extended interop peers; return ;;
-  guest | kubernetes | monitoring | coverage) rn_extended test "$1"; return ;;
+  guest) rn_extended test "guest${RPCNET_LEAN:+-lean}"; return ;;
+  kubernetes | monitoring | coverage) rn_extended test "$1"; return ;;
   clients) rn_extended monitoring clients; return ;;
   balancers | kubelet | switch) rn_extended guest "$1"; return ;;
   cross) rn_cross_env; return ;;
-  package) rn_extended build package; return ;;
+  package) rn_extended build "package${RPCNET_LEAN:+-lean}"; return ;;
   esac
   while [ "${stages[0]}" != "$1" ]; do stages=("${stages[@]:1}"); done
   for stage in "${stages[@]}"; do
