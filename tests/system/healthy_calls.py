@@ -25,8 +25,8 @@ from cases import report  # noqa: E402
 from drawn import calls_of, read_plan  # noqa: E402
 from entry import enter  # noqa: E402
 from fleet import Fleet  # noqa: E402
-from gateway import Gateway  # noqa: E402
 from nodes import PATIENCE_S, World, check, run, until  # noqa: E402
+from python_site import use_package  # noqa: E402
 
 SLACK = 10  # times that of the simulation
 
@@ -34,16 +34,17 @@ SLACK = 10  # times that of the simulation
 class Trial(Fleet):
     def __init__(self, world, path):
         self.path, self.plan = path, read_plan(path)
-        super().__init__(world, ["Job.*", "Free.*"], self.plan["plan"][0].tags)
+        super().__init__(world, ["Job.*", "Free.*"], patient=False, role_in=self.plan["plan"][0].tags, limits=None)
+        use_package(world.work)
         self.nodes, self.places, self.callers, self.crashes, self.began = {}, {}, [], [], None
         self.limit_s = PATIENCE_S + max(burst.at_ms + 2 * burst.reference_ms for burst in self.plan["calls"] if burst.verdict != "may") / 1000
         for host in self.hosts("director"):
-            self.nodes[host.id] = self.add_director(host.lcores)
+            self.nodes[host.id] = self.add_director(lcores={"count": host.lcores})
         for host in self.hosts("worker"):
-            self.nodes[host.id] = self.add_worker(HERE / "healthy/service.py", path, host.id, lcores=host.lcores)
+            self.nodes[host.id] = self.add_worker(HERE / "healthy/service.py", path, host.id, lcores={"count": host.lcores})
         for host in self.hosts("gateway"):
             servers = self.directors if host.server < 0 else [self.nodes[host.server]]
-            self.nodes[host.id] = Gateway(world, world.place(), servers, "--threads", "1", tls=True, name=f"gateway{host.id}")
+            self.nodes[host.id] = self.add_gateway("--threads", "1", servers=servers, tls=True, name=f"gateway{host.id}")
         for host in self.plan["host"]:
             self.places[host.id] = self.nodes[host.id].place if host.id in self.nodes else world.place()
 
@@ -52,12 +53,10 @@ class Trial(Fleet):
 
     def start_all(self):
         self.start("Free.stream", later=[self.nodes[event.target] for event in self.plan["event"] if event.kind == "add"])
-        for host in self.hosts("gateway"):
-            self.nodes[host.id].start()
         for caller in self.plan["caller"]:
             host = caller.host if caller.path == "gateway" else caller.server
             server = self.addr if host < 0 else self.nodes[host].addr
-            self.callers.append(self.python(f"caller{caller.id}", self.places[caller.host], HERE / "healthy/caller.py", self.path, caller.id, server, GRPC_VERBOSITY="NONE"))
+            self.callers.append(self.program(f"caller{caller.id}", self.places[caller.host], HERE / "healthy/caller.py", self.path, caller.id, server, GRPC_VERBOSITY="NONE"))
         for program in self.callers:
             program.awaits("ready")
         self.began = time.monotonic()

@@ -20,6 +20,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from cases import case, long_case, main
 from fleet import Fleet
 from nodes import PATIENCE_S, check, run, until
+from python_site import use_package
 
 TRANSCODER = "examples/jobs/transcoder.py"
 SLOTS, WAITING, OUTAGE_S = 6, 2, 10
@@ -29,9 +30,10 @@ CLIPS = {"small.mkv": ("testsrc=s=64x48:d=0.5", "mpeg4"), "camera.mov": ("testsr
 
 class Studio(Fleet):
     def __init__(self, world):
-        super().__init__(world, ["transcode"])
+        super().__init__(world, ["transcode"], patient=False, role_in="apps", limits=None)
+        use_package(world.work)
         for lcores in 1, 2:
-            self.add_director(lcores)
+            self.add_director(lcores={"count": lcores})
         for _ in range(3):
             self.add_worker(TRANSCODER)
         self.desk, self.submitted = world.place(), 0
