@@ -9,16 +9,17 @@
 tell() {
   local limits=/dev/null
   case ${real:-$1} in 1 | client) limits=tests/interop/known-limits ;; esac
-  awk -v list="$1" -v limits="$limits" '
+  awk -v list="$1" -v limits="$limits" -v run="${repeat_with:-}" -v options="${repeat_options:-}" '
     BEGIN { while ((getline line < limits) > 0) { name = line; sub(/ .*/, "", name); sub(/^[^ ]* +/, "", line); why[name] = line } }
     /^ok / { print "ok " list "/" $2; fflush(); next }
     /^skip / { print "skip " list "/" substr($0, 6); fflush(); next }
     /^not ok / {
       name = $3; sub(/:.*/, "", name); name = list "/" name
       if (name in why) print "skip " name ": " why[name]
-      else print "not ok " list "/" substr($0, 8)
+      else print "not ok " list "/" substr($0, 8) (run == "" ? "" : "\n# repeat: " run " " name options)
       fflush(); next
     }
+    /^# repeat: / { next } # the program needs a network and peers, which tests/interop/run gives it
     { printf "%s", $0 "\n" > "/dev/stderr" }' | tee -a "$results"
 }
 

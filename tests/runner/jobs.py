@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import enum
+import fnmatch
 import os
 import re
 import signal
@@ -14,8 +15,13 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from usage import Containers
+
 GRACE_S = 20  # between SIGTERM and SIGKILL, for a program to remove its containers
 RESULT = re.compile(r"(ok|not ok|skip) ")
+NAME = re.compile(r"^(?:ok|not ok|skip|# left out:) (.*)$", re.M)
+REPEAT = re.compile(r"^# repeat: (.*)$", re.M)
+NO_CASE = "no case matches"
 SUMS = re.compile(r"\d+ \d+ \d+")
 
 
@@ -50,6 +56,9 @@ class Job:
     holds: str = ""  # jobs that hold the same thing run in turn
     limit_s: float | None = None
     env: Mapping[str, str] = field(default_factory=dict)
+    alone_in: str = "clang"  # the build of a program that is asked for by its name
+    cases: tuple[str, ...] = ()  # patterns of those that were asked for; each must have a result
+    repeat: str = ""  # the command that runs this job again
 
 
 @dataclass
@@ -57,10 +66,12 @@ class Result:
     job: Job
     text: str = ""
     seconds: float = 0
+    processor_seconds: float = 0
     passed: int = 0
     failed: int = 0
     skipped: int = 0
     failures: list[str] = field(default_factory=list)  # the "not ok" lines
+    is_broken: bool = False  # it has failed outside its cases
     cases: list[tuple[float, str]] = field(default_factory=list)  # seconds since the result line before
 
     def fail(self, why: str) -> Result:
@@ -69,7 +80,20 @@ class Result:
         self.text += line + "\n"
         self.failures.append(line)
         self.failed += 1
+        self.is_broken = True
         return self
+
+    def repeats(self) -> list[str]:
+        """The commands that repeat the failures: those that the cases have printed, and the job's for any other failure."""
+        if not self.failed or any(NO_CASE in line for line in self.failures):
+            return []
+        printed = list(dict.fromkeys(REPEAT.findall(self.text)))
+        return printed + [self.job.repeat] * bool(self.job.repeat and (self.is_broken or not printed))
+
+
+def is_about(line: str, pattern: str) -> bool:
+    """line: of a result, from the name on. A name may be followed by its variant, by a case of its list, or by text."""
+    return any(line.startswith(pattern + end) for end in ":[/-") or line == pattern or any(fnmatch.fnmatchcase(line, pattern + end) for end in ("", ":*"))
 
 
 def judge(result: Result, status: int) -> Result:
@@ -86,6 +110,10 @@ def judge(result: Result, status: int) -> Result:
         result.passed, failed, result.skipped = map(int, lines[-1].split())
         result.failed = failed or result.failed  # the log of a failed test may have such lines too
         result.text = "".join(line + "\n" for line in lines[:-1])
+    told = [line.partition(" ")[2] for line in lines if line.startswith(("ok ", "skip "))]
+    for pattern in result.job.cases if status == 0 and not result.failed else ():
+        if not any(is_about(line, pattern) for line in told):
+            return result.fail(f"{NO_CASE} {pattern!r}; the cases are {', '.join(line.partition(': ')[0] for line in NAME.findall(result.text))}")
     if status != 0 and not result.failed:
         return result.fail(f"ended with {status}")
     if output is not Output.STATUS and result.passed + result.failed + result.skipped == 0:
@@ -98,7 +126,7 @@ class Run:
 
     def __init__(self, job: Job, logs: Path, show: Callable[[str], object] | None = None) -> None:
         self.job, self.show = job, show
-        self.log = logs / (re.sub(r"[^\w.-]+", "_", job.name) + ".log")
+        self.log = logs / (re.sub(r"[^\w.-]+", "_", job.name)[:200] + ".log")
         self.ended = threading.Event()
         self.stopped = threading.Event()
 
@@ -110,25 +138,33 @@ class Run:
         """Runs the job to its end."""
         result, start = Result(self.job), time.monotonic()
         priority = {"RPCNET_IDLE": "1"} if self.job.pace is Pace.COMPUTES else {"RPCNET_URGENT": "1"} if self.job.timed else {}
+        containers = Containers(self.log.with_suffix(".containers"))
         with self.log.open("wb") as log:
             try:
                 process = subprocess.Popen(self.job.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True,
-                                           env={**os.environ, **priority, **self.job.env})
+                                           env={**os.environ, **priority, **self.job.env, "RPCNET_CONTAINER_IDS": str(containers.directory)})
             except OSError as why:
+                containers.close()
                 return result.fail(f"cannot run {self.job.command[0]}: {why.strerror}")
         reader = threading.Thread(target=self.follow, args=(result,))
         reader.start()
-        late = self.wait(process, start)
+        late = self.wait(process, start, result, containers)
+        result.processor_seconds += containers.close()
         self.ended.set()
         reader.join()
         result.seconds = time.monotonic() - start
         judge(result, 0 if late and self.job.output is Output.STATUS else process.returncode)
         return result.fail(f"did not end within {self.job.limit_s:g} s") if late and self.job.limit_s else result
 
-    def wait(self, process: subprocess.Popen[bytes], start: float) -> bool:
+    def wait(self, process: subprocess.Popen[bytes], start: float, result: Result, containers: Containers) -> bool:
         """Waits for the process. True if it was ended because its time was up."""
         late = False
-        while process.poll() is None and not late and not self.stopped.wait(0.05):
+        while not late and not self.stopped.wait(0.1):
+            containers.sample()
+            pid, status, usage = os.wait4(process.pid, os.WNOHANG)
+            if pid:
+                process.returncode, result.processor_seconds = os.waitstatus_to_exitcode(status), usage.ru_utime + usage.ru_stime
+                break
             late = self.job.limit_s is not None and time.monotonic() - start > self.job.limit_s
         for sig in (signal.SIGTERM, signal.SIGKILL):
             if process.poll() is None:

@@ -1,98 +1,85 @@
-"""Runs the suites and programs that are named, and prints the results. tools/test calls this in the root
-of the tree, with arguments that it has checked."""
+"""Runs the suites and tests that are named, and prints the results. tools/test calls this in the root of the tree."""
 
 from __future__ import annotations
 
 import contextlib
-import csv
 import fcntl
 import os
 import signal
+import subprocess
 import sys
 import time
-from collections.abc import Iterable, Sequence
-from pathlib import Path
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
+import named
 import plan
-from jobs import SUMS, Job, Pace, Result, Run
+import summary
+from jobs import SUMS, Job, Result, Run
+from request import Mistake, Request, parse, parse_commands
 from schedule import in_order, run_all, with_needs
-
-LOGS = Path("build/test")
-SECONDS = LOGS / "seconds.tsv"  # seconds, job, case; the case is empty for the job as a whole
+from summary import LOGS, say, sums
 
 
-def say(text: str) -> None:
-    print(f"test: {text}", flush=True)
-
-
-def read_seconds() -> list[list[str]]:
-    try:
-        with SECONDS.open(encoding="utf-8", newline="") as file:
-            return [row for row in csv.reader(file, delimiter="\t") if len(row) == 3 and row[0].replace(".", "", 1).isdigit()]
-    except (OSError, ValueError, csv.Error):
-        return []
-
-
-def write_seconds(before: Iterable[list[str]], results: Sequence[Result]) -> None:
-    """Replaces the rows of the jobs that passed. Those of the suite long stay out: they have an order of their own."""
-    fresh = [r for r in results if not r.failed and r.job.suite != "long"]
-    names = {r.job.name for r in fresh}
-    rows = [row for row in before if row[1] not in names]
-    rows += [[f"{seconds:.1f}", r.job.name, case] for r in fresh for seconds, case in [(r.seconds, ""), *r.cases]]
-    with SECONDS.open("w", encoding="utf-8", newline="") as file:
-        csv.writer(file, delimiter="\t", lineterminator="\n").writerows(rows)
-
-
-def sums(results: Sequence[Result]) -> str:
-    return f"{sum(r.passed for r in results)} passed, {sum(r.failed for r in results)} failed, {sum(r.skipped for r in results)} skipped"
-
-
-def summarise(results: Sequence[Result], seconds: float) -> bool:
-    """Prints a line for each suite, the failures, and the sums. True if the run passed."""
-    for suite in sorted({r.job.suite for r in results if r.job.suite or r.failed}):
-        print(f"{suite or 'set-up'}: {sums([r for r in results if r.job.suite == suite])}")
-    tested = any(r.passed or r.failed or r.skipped for r in results)
-    say(f"took {seconds:.0f} s; the logs are in {LOGS}" if tested else "there was no test at all")
-    for line in sorted({line for r in results for line in r.failures}):
-        print(line)
-    print(sums(results))
-    return tested and not any(r.failed for r in results)
-
-
-def run_jobs(tests: Sequence[Job], set_up: Sequence[Job], lanes: int, results: list[Result]) -> None:
-    """Adds to results. The output of a test is printed in one piece at its end, or at once if few tests run beside it."""
-    before = read_seconds()
+def run_jobs(tests: Sequence[Job], set_up: Sequence[Job], lanes: int) -> list[Result]:
+    """The output of a test is printed in one piece at its end, or at once if few tests run beside it."""
+    before = summary.read_seconds()
     jobs = in_order(with_needs(tests, set_up), {name: float(seconds) for seconds, name, case in before if not case})
     shown: dict[str, int] = {}
+    runs: dict[str, Run] = {}
+    results = []
 
     def show(name: str, line: str) -> None:
         shown[name] = shown.get(name, 0) + len(line)
-        if not SUMS.fullmatch(line.strip()):
+        if not SUMS.fullmatch(line.strip()) and not line.startswith("# left out: "):
             print(line, end="", flush=True)
 
     def start(job: Job) -> Run:
         say(f"{'running' if job.suite else 'setting up'} {job.name}")
-        live = job.suite in ("", "quick", "long") or (len(tests) == 1 and job.pace is not Pace.COMPUTES)
-        return Run(job, LOGS, (lambda line: show(job.name, line)) if live else None)
+        live = job.suite in ("", "quick", "long") or len(tests) == 1
+        runs[job.name] = Run(job, LOGS, (lambda line: show(job.name, line)) if live else None)
+        return runs[job.name]
 
     with contextlib.closing(run_all(jobs, lanes, start)) as coming:
         for done, result in enumerate(coming, 1):
             results.append(result)
-            print(result.text[shown.get(result.job.name, 0):], end="")
-            say(f"[{done}/{len(jobs)}] {result.job.name} took {result.seconds:.0f} s" + (f": {sums([result])}" if result.job.suite else ""))
-    write_seconds(before, results)
+            name = result.job.name
+            print(result.text[shown.get(name, 0):], end="")
+            if result.repeats() and name in runs and runs[name].log.exists():
+                print(f"# kept: {summary.keep_log(runs[name].log)}")
+            say(f"[{done}/{len(jobs)}] {name} took {result.seconds:.0f} s, and {result.processor_seconds:.0f} s of processor time"
+                + (f": {sums([result])}" if result.job.suite else ""))
+    summary.write_seconds(before, results)
+    return results
 
 
-def main(words: list[str]) -> int:
-    start = time.monotonic() - int(os.environ.get("RN_SET_UP_SECONDS", 0))
-    words = words or list(plan.USUAL)
-    given = os.environ.get("RPCNET_TEST_LANES", "")
-    if given and not (given.isdigit() and int(given) > 0):
-        say(f"RPCNET_TEST_LANES is {given!r}, but must be a number from 1 up")
-        return 2
-    lanes = int(given) if given else min(3 * len(os.sched_getaffinity(0)), 12)
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    signal.signal(signal.SIGHUP, signal.default_int_handler)
+def run_rounds(tests: Sequence[Job], set_up: Sequence[Job], lanes: int, rounds: int) -> list[Result]:
+    """Builds once. Each round counts, so a pass never hides a failure."""
+    results = run_jobs(tests, set_up, lanes)
+    if rounds == 1 or any(r.failed and not (r.job.suite and r.repeats()) for r in results):
+        return results
+    failed = int(any(r.failed for r in results))
+    for number in range(2, rounds + 1):
+        say(f"round {number} of {rounds}")
+        results += (more := run_jobs([replace(job, needs=()) for job in tests], [], lanes))
+        failed += any(r.failed for r in more)
+    say(f"{failed} of {rounds} rounds failed")
+    return results
+
+
+def make_environment(request: Request) -> None:
+    """Makes one environment that is enough for everything, builds included."""
+    paths = {named.program_called(wish.name) for wish in request.wishes}
+    needs_peers = {"system", "interop", "release", "long"} & set(request.suites) or any(
+        job.command[0] in paths and ("crate" in job.needs and job.suite != "long" or job.command[0] == "tests/system/consumers.py") for job in plan.TESTS)
+    stage = "interop" if needs_peers else "quick" if request.suites == ["quick"] and not request.wishes else "test"
+    script = f"source tools/lib/env.sh; rn_is_native {stage} || {{ rn_need_docker && rn_env {stage} >/dev/null; }}"
+    if subprocess.run(["bash", "-euc", script, "test"], check=False).returncode != 0:
+        sys.exit(1)
+
+
+@contextlib.contextmanager
+def alone_in_the_tree() -> Iterator[None]:
     LOGS.mkdir(parents=True, exist_ok=True)
     with (LOGS / "lock").open("w") as lock:
         try:
@@ -100,14 +87,62 @@ def main(words: list[str]) -> int:
         except BlockingIOError:
             say("waiting for another tools/test in this tree")
             fcntl.flock(lock, fcntl.LOCK_EX)
-        strays = [path for path in plan.unplanned(Path.cwd()) if "system" in words]
+        yield
+
+
+def lane_count() -> int:
+    given = os.environ.get("RPCNET_TEST_LANES", "")
+    if given and not (given.isdigit() and int(given) > 0):
+        raise Mistake(f"RPCNET_TEST_LANES is {given!r}, but must be a number from 1 up")
+    return int(given) if given else min(3 * len(os.sched_getaffinity(0)), 12)
+
+
+def still_failed(request: Request, before: Sequence[str], results: Sequence[Result]) -> list[str]:
+    """Suites and --failed begin the list anew. A named test changes only its own lines."""
+    passed = {r.job.repeat for r in results if not r.failed}
+    kept = [] if request.suites or request.failed else [
+        command for command in before if not any(wish.command() in passed for wish in parse_commands([command]).wishes)]
+    return [*kept, *summary.repeats(results)]
+
+
+def run(request: Request) -> bool:
+    start, lanes, before = time.monotonic(), lane_count(), summary.read_failed()
+    if request.failed:
+        if not before:
+            say("no failure is on record")
+            return True
+        request = replace(parse_commands(before), rounds=request.rounds, failed=True)
+    elif not request.suites and not request.wishes and not request.listing:
+        request = replace(request, suites=list(plan.USUAL))
+    make_environment(request)
+    if request.listing:
+        print("\n".join(named.listing()))
+        return True
+    tests, set_up = named.jobs_of(request.wishes)
+    whole = [job for job in plan.TESTS if job.suite in request.suites]
+    tests = whole + [job for job in tests if job.name not in {one.name for one in whole}]
+    with alone_in_the_tree():
+        strays = [path for path in plan.unplanned() if "system" in request.suites]
         results = [Result(plan.program("system", path, 0)).fail("it has no line in tests/runner/plan.py") for path in strays]
-        try:
-            run_jobs(plan.chosen(words), plan.SET_UP, lanes, results)
-        except KeyboardInterrupt:
-            say("interrupted; ending the jobs that run")
-            return 130
-    return 0 if summarise(results, time.monotonic() - start) else 1
+        results += run_rounds(tests, [*plan.SET_UP, *set_up], lanes, request.rounds)
+        summary.write_failed(still_failed(request, before, results))
+    if request.suites:
+        summary.print_slowest(results)
+    return summary.summarise(results, time.monotonic() - start)
+
+
+def main(words: list[str]) -> int:
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    signal.signal(signal.SIGHUP, signal.default_int_handler)
+    os.environ.pop("RPCNET_CASES", None)
+    try:
+        return 0 if run(parse(words)) else 1
+    except Mistake as why:
+        print(f"test: {why}", file=sys.stderr)
+        return 2
+    except KeyboardInterrupt:
+        say("interrupted; ending the jobs that run")
+        return 130
 
 
 if __name__ == "__main__":

@@ -9,11 +9,14 @@ from pathlib import Path
 from typing import Any
 
 from jobs import Job, Output, Pace
+from request import Wish
 
 LIMIT_S = float(os.environ.get("RPCNET_TEST_TIMEOUT", 1800))
 LONG_LIMIT_S = float(os.environ.get("RPCNET_TEST_TIMEOUT", 7200))
 IMAGE = "rpcnet"
 BUILT = {"RPCNET_BUILD": "build/release"}
+# These judge what is shipped, so they have the release build also when they run alone.
+SHIPPED = ("tests/package/", "tests/kubernetes/", "tests/system/guard.sh", "tests/system/hardened.py", "tests/system/apps.sh")
 TOPOLOGIES = "the containers of docker/*.yml, which have fixed names"
 
 
@@ -25,14 +28,16 @@ SET_UP = [
     set_up("ngtcp2", Pace.FIRST, "tools/ngtcp2; tools/s2n-bignum"),
     set_up("build/release", Pace.FIRST, "rn_build release suites", "ngtcp2"),
     set_up("build/clang for quick", Pace.FIRST, "rn_build clang meson-test-prereq installed tests/system/dev_sessions", "ngtcp2"),
+    set_up("build/clang", Pace.FIRST, "rn_build clang sdk/python/_native.abi3.so", "ngtcp2"),  # Python's module
+    set_up("imitated card", Pace.FIRST, "rn_build clang programs tests/card/rpcnet-dataplane tests/card/rpcnet-port-test", "ngtcp2"),
     set_up("benchmarks", Pace.FIRST, "rn_build release", "build/release"),
     # Without Docker there is no image, and the programs that need it skip.
     set_up("runtime", Pace.FIRST, "! docker info >/dev/null 2>&1 || rn_system runtime >/dev/null"),
     set_up("image", Pace.FIRST, f"! docker info >/dev/null 2>&1 || RPCNET_BUILD=build/release tools/image {IMAGE}", "build/release", "runtime"),
     set_up("crate sources", Pace.FIRST, "tests/interop/run --fetch || true"),  # the build tries again, and reports
     set_up("crate", Pace.COMPUTES, "tests/interop/run --build", "crate sources"),
-    set_up("build/debug", Pace.COMPUTES, "rn_build debug", "ngtcp2"),
-    set_up("build/clang", Pace.COMPUTES, "rn_build clang", "ngtcp2"),
+    set_up("all of build/debug", Pace.COMPUTES, "rn_build debug", "ngtcp2"),
+    set_up("all of build/clang", Pace.COMPUTES, "rn_build clang", "ngtcp2"),
 ]
 
 
@@ -47,7 +52,8 @@ def meson(suite: str, of_meson: str, build: str, pace: Pace, seconds: float, **m
     """A suite of meson. Its time limits are for a quiet machine, so they are multiplied: a job that
     computes may get no processor time until all others have ended."""
     command = counted(build, of_meson, f"--setup whole --suite {of_meson} --timeout-multiplier {200 if pace is Pace.COMPUTES else 20}")
-    return Job(f"{of_meson} in build/{build}", suite, ("tools/in-env", *command), pace, seconds, (f"build/{build}",), Output.SUMS, **more)
+    return Job(f"{of_meson} in build/{build}", suite, ("tools/in-env", *command), pace, seconds, (f"all of build/{build}",), Output.SUMS,
+               repeat=f"tools/test {suite}", **more)
 
 
 def program(suite: str, line: str, seconds: float, *needs: str, pace: Pace = Pace.WAITS, **more: Any) -> Job:
@@ -56,7 +62,11 @@ def program(suite: str, line: str, seconds: float, *needs: str, pace: Pace = Pac
     if suite == "long":
         env["RPCNET_TIMED"] = "1"  # its jobs run alone, so they check claims about speed too
     more.setdefault("limit_s", 3 * LIMIT_S if pace is Pace.COMPUTES else LIMIT_S)  # such a job may wait for all others
-    return Job(line, suite, tuple(shlex.split(line)), pace, seconds, ("build/release", *needs), env=env, **more)
+    if "image" in needs or line.startswith(SHIPPED):
+        more.setdefault("alone_in", "release")
+    path, *arguments = shlex.split(line)
+    again = Wish(path, (), tuple(arguments), "release", ("RPCNET_TIMED=1",) if suite == "long" else ())
+    return Job(line, suite, (path, *arguments), pace, seconds, ("build/release", *needs), env=env, repeat=again.command(), **more)
 
 
 def system(name: str, seconds: float, *needs: str, **more: Any) -> Job:
@@ -68,9 +78,10 @@ def interop(line: str, seconds: float, *needs: str, **more: Any) -> Job:
 
 
 QUICK = [
-    Job("meson test", "quick", ("tools/in-env", "--quick", *counted("clang", "quick", "")), Pace.WAITS, 150, ("build/clang for quick",), Output.SUMS),
+    Job("meson test", "quick", ("tools/in-env", "--quick", *counted("clang", "quick", "")), Pace.WAITS, 150, ("build/clang for quick",), Output.SUMS,
+        repeat="tools/test quick"),
     Job("the quickstart", "quick", ("tools/in-env", "--quick", "tests/system/dev.py", "quickstart"), Pace.WAITS, 10, ("build/clang for quick",),
-        limit_s=LIMIT_S, env={"RPCNET_BUILD": "build/clang"}),
+        limit_s=LIMIT_S, env={"RPCNET_BUILD": "build/clang"}, repeat="tools/test quick"),
 ]
 
 MESON = [
@@ -94,7 +105,7 @@ SYSTEM = [
     system("behaviours.py --services attach --callers c", 10, "build/clang"),
     system("block.sh", 10),
     system("capture.sh", 10),
-    replace(system("cards.py", 45, "build/clang"), env={"RPCNET_BUILD": "build/clang"}),
+    replace(system("cards.py", 45, "imitated card"), env={"RPCNET_BUILD": "build/clang"}),
     system("cache_lines.py", 5),
     system("certificates.sh", 10),
     system("client_context.py", 5),
@@ -139,7 +150,7 @@ SYSTEM = [
     system("port.sh", 15),
     system("port_lcores.sh", 25),
     system("port_test.py --jobs 2", 15),
-    system("port_test_faults.py --jobs 3", 25, "build/clang"),
+    system("port_test_faults.py --jobs 3", 25, "imitated card"),
     system("processes.sh", 40),
     system("python_package.py", 30, "build/clang"),
     system("random_routes.py", 10),
@@ -274,7 +285,7 @@ LONG_PROGRAMS = [
 LONG = [
     replace(meson("long", "sim", "clang", Pace.QUIET, 0), name="all seeds of sim in build/clang"),
     meson("long", "long", "clang", Pace.QUIET, 0),
-    *(replace(program("long", line, 0, "benchmarks", "build/clang", "crate", pace=Pace.QUIET, limit_s=LONG_LIMIT_S), name=f"{line}, alone")
+    *(replace(program("long", line, 0, "benchmarks", "build/clang", "imitated card", "crate", pace=Pace.QUIET, limit_s=LONG_LIMIT_S), name=f"{line}, alone")
       for line in LONG_PROGRAMS),  # some are jobs of system too, and a name chooses the log
 ]
 
@@ -282,15 +293,8 @@ TESTS = QUICK + MESON + SYSTEM + INTEROP + LONG
 USUAL = ("unit", "sim", "fuzz", "tidy", "system", "interop")
 
 
-def unplanned(root: Path) -> list[str]:
+def unplanned(root: Path = Path()) -> list[str]:
     """The programs in tests/system that no job runs."""
     planned = {job.command[0] for job in TESTS}
     found = (str(path.relative_to(root)) for path in (root / "tests/system").iterdir() if path.suffix in (".sh", ".py"))
     return sorted(set(found) - planned)
-
-
-def chosen(words: list[str]) -> list[Job]:
-    """The jobs of these suites and programs. A program that has no job yet gets a plain one."""
-    jobs = [job for job in TESTS if job.suite in words or (job.suite == "system" and job.command[0] in words)]
-    known = {job.suite for job in TESTS} | {job.command[0] for job in SYSTEM}
-    return jobs + [program("system", word, 0, "build/clang") for word in dict.fromkeys(words) if word not in known]

@@ -47,7 +47,7 @@ from entry import enter
 enter()
 import nodes
 from abuse import friends, places
-from cases import verdict as judge
+from cases import verdict as judge, wanted
 from quic_peer import TIMED, Failed, Target, check
 
 ATTACK_S = 75 if TIMED else 600  # for an attacker's start and end: some make thousands of connections
@@ -207,7 +207,7 @@ async def verdict(t):
 
 
 def say(result):
-    if not judge(f"abuse {result['name']}", "; ".join(result["why"])):
+    if not judge(result["name"], "; ".join(result["why"])):
         groups = ("port", "quic", "rpc", "net", "forward", "director", "pool")
         print("# grew: " + ", ".join(f"{k} {v}" for k, v in result["grown"].items() if k.startswith(groups)), flush=True)
 
@@ -264,7 +264,7 @@ def at(name, cases, seconds, slow):
     found = asyncio.run(run_all(turns, seconds, slow))
     good = asyncio.run(run_again(turns, seconds, slow)) if name == "small" else True
     bad = [status for status in [place.close() for place in opened] if status != 0]
-    judge(f"abuse end of {name}", bad and f"status {bad[0]}")
+    judge(f"end of {name}", bad and f"status {bad[0]}")
     return found, good and not bad and not any(r["why"] for r in found)
 
 
@@ -277,6 +277,7 @@ def main():
     parser.add_argument("--list", action="store_true")
     parser.add_argument("cases", nargs="*")
     options = parser.parse_args()
+    options.cases = options.cases or [name for name in wanted() if not name.startswith("end of ")]
     if options.driver:
         os.environ["RPCNET_DRIVER"] = nodes.DRIVER = options.driver
     from abuse import datagrams, quic, rpc, shares, turns, handshakes, http, costly, crowds, director, peers, gossip, apps, waiting  # noqa: F401 they fill the table, in this order

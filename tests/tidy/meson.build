@@ -9,6 +9,9 @@ endforeach
 test('tidy_itself', python, args: files('test_tidy.py'), suite: 'tidy')
 test('ngtcp2_diffs', python, args: files('test_diffs.py'), suite: 'tidy', timeout: 120)
 test('runner', python, args: files('test_runner.py'), suite: 'tidy')
+some_cases = executable('some_cases', '../unit/util/test_bucket.c', dependencies: [unit_dep, util_dep])
+test('runner_names', python, args: [files('test_names.py'), meson.project_build_root(), some_cases], suite: 'tidy')
+test('runner_evidence', python, args: files('test_evidence.py'), suite: 'tidy', timeout: 120)
 test('bench_aliases', python, args: files('test_bench_aliases.py'), suite: 'tidy')
 
 # Documents that are made from lib/schema; tools/gen-docs writes them.

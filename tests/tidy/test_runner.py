@@ -15,6 +15,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(ROOT / "tests/runner"))
 import main  # noqa: E402
 import plan  # noqa: E402
+import summary  # noqa: E402
 from jobs import Job, Output, Pace, Result, Run  # noqa: E402
 from schedule import in_order, may_start, run_all, with_needs  # noqa: E402
 
@@ -70,6 +71,34 @@ class Verdicts(InDirectory):
         self.assertEqual(self.judged(job("a", "echo not ok t: x, y; echo 5 2 1", output=Output.SUMS)), (5, 2, 1, ["not ok t: x, y"]))
         self.assertEqual(self.judged(job("a", "echo not ok inner; echo not ok t: x; echo 5 1 0", output=Output.SUMS))[:3], (5, 1, 0))
 
+    def test_a_case_that_was_asked_for_must_have_a_result(self):
+        script = "echo ok one: more; echo 'skip two[udp]: why'; echo '# left out: three'"
+        self.assertEqual(self.judged(job("a", script, cases=("one", "two", "o?e")))[:3], (1, 0, 1))
+        for wrong in "on", "three":
+            self.assertEqual(self.judged(job("a", script, cases=(wrong,)))[3], [f"not ok a: no case matches {wrong!r}; the cases are one, two[udp], three"])
+
+    def test_a_failure_has_the_command_of_its_case_or_else_of_its_job(self):
+        told = "echo not ok x: why; echo '# repeat: tools/test a x'"
+        for script, limit_s, wanted in [("echo ok x", None, []), (told, None, ["tools/test a x"]), ("echo ok x; exit 3", None, ["tools/test a"]),
+                                        (f"{told}; sleep 600", 2, ["tools/test a x", "tools/test a"])]:
+            self.assertEqual(self.results(job("a", script, repeat="tools/test a", limit_s=limit_s))["a"].repeats(), wanted)
+
+    def test_processor_time_is_not_the_time_that_passes(self):
+        burn = f"{sys.executable} -c 'import time\nwhile time.process_time() < 0.5: pass'; echo ok a"
+        got = self.results(job("burns", burn), job("sleeps", "sleep 1; echo ok a"))
+        self.assertGreaterEqual(got["burns"].processor_seconds, 0.5)
+        self.assertLess(got["sleeps"].processor_seconds, 0.5)
+
+    def test_each_round_counts_and_the_build_runs_once(self):
+        summary.LOGS.mkdir(parents=True)
+        second_fails = job("a", "echo >>rounds; [ $(wc -l <rounds) = 2 ] && echo not ok x: why || echo ok x", needs=("build",), repeat="tools/test a")
+        with contextlib.redirect_stdout(io.StringIO()) as out:
+            results = main.run_rounds([second_fails], [set_up("build", "echo >>builds")], 1, 3)
+            self.assertFalse(summary.summarise(results, 0))
+        self.assertIn("1 of 3 rounds failed", out.getvalue())
+        self.assertEqual(Path("builds").read_text(), "\n")
+        self.assertEqual([log.read_text() for log in (summary.LOGS / "failed").iterdir()], ["not ok x: why\n"])
+
     def test_bytes_that_are_no_text_do_no_harm(self):
         self.assertEqual(self.judged(job("a", "printf 'ok \\377\\n'")), (1, 0, 0, []))
 
@@ -83,7 +112,7 @@ class Verdicts(InDirectory):
     def test_the_run_fails_with_one_failure_and_without_tests(self):
         good = Result(job("a"), passed=1)
         with contextlib.redirect_stdout(io.StringIO()) as out:
-            self.assertEqual([main.summarise(rs, 0) for rs in ([good], [], [good, Result(job("b")).fail("why")])], [True, False, False])
+            self.assertEqual([summary.summarise(rs, 0) for rs in ([good], [], [good, Result(job("b")).fail("why")])], [True, False, False])
         self.assertTrue(out.getvalue().endswith("not ok b: why\n1 passed, 1 failed, 0 skipped\n"))
 
 
@@ -127,11 +156,11 @@ class Order(InDirectory):
         self.assertEqual([j.name for j in jobs], ["build", "image", "a"])
 
     def test_seconds_are_kept_for_each_job_and_case(self):
-        main.LOGS.mkdir(parents=True)
-        main.SECONDS.write_text("9.0\tother\t\n8.0\ta\t\ndamaged\n")
+        summary.LOGS.mkdir(parents=True)
+        summary.SECONDS.write_text("9.0\tother\t\n8.0\ta\t\ndamaged\n")
         with contextlib.redirect_stdout(io.StringIO()):
-            main.run_jobs([job("a", "echo ok one")], [], 1, [])
-        self.assertEqual([row[1:] for row in main.read_seconds()], [["other", ""], ["a", ""], ["a", "ok one"]])
+            main.run_jobs([job("a", "echo ok one")], [], 1)
+        self.assertEqual([row[1:] for row in summary.read_seconds()], [["other", ""], ["a", ""], ["a", "ok one"]])
 
 
 class Plan(InDirectory):

@@ -3,16 +3,21 @@
 
 usage: meson_counts.py LOG.json STATUS   (STATUS: what meson test ended with)
 
-Prints a line for each case that failed and for each test that was skipped, with its reason, then
-"PASSED FAILED SKIPPED". A cmocka program counts as its cases, any other as one.
+Prints a line for each test that failed, with the command that repeats it, and for each test that was
+skipped, with its reason, then "PASSED FAILED SKIPPED". A cmocka program counts as its cases, any other
+as one. If RPCNET_CASES chooses cases, it is a failure that none has run.
 
 example: meson_counts.py build/debug/meson-logs/unit.json 0
 """
 import json
+import os
 import re
+import shlex
 import sys
 
 FAILED_CASE = re.compile(r"^\[  FAILED  \] (?!.*\d+ test\(s\))(?:.*: )?(\S+)", re.M)
+FAILED_UNITTEST = re.compile(r"^(?:FAIL|ERROR): (test\w+) \(", re.M)
+LEFT_OUT = re.compile(r"^\[ LEFT OUT \] (.*)", re.M)
 CASES = re.compile(r"^\[  (PASSED|FAILED|SKIPPED)\s*\] (?:.*: )?(\d+) test\(s\)", re.M)
 
 
@@ -46,6 +51,14 @@ def failed_cases(record):
     return sorted(set(FAILED_CASE.findall(text))) or [f"ended with {record.get('returncode', '?')} ({record['result']})"]
 
 
+def repeat(record, build):
+    """The command that runs the failed cases again. Meson names a test "PROJECT:SUITE+SUITE / NAME"."""
+    suites, _, name = record["name"].rpartition(" / ")
+    text = record.get("stdout", "") + "\n" + record.get("stderr", "")
+    cases = sorted({*FAILED_CASE.findall(text), *FAILED_UNITTEST.findall(text)} - {"ERROR"})
+    return shlex.join(["tools/test", "--build", build, f"{suites.split(':')[-1].split('+')[0]}:{name}", *cases])
+
+
 def main():
     if len(sys.argv) != 3 or sys.argv[1] in ("-h", "--help"):
         print(__doc__)
@@ -56,11 +69,20 @@ def main():
             records = [json.loads(line) for line in log if line.strip()]
     except FileNotFoundError:
         records = []
+    if os.environ.get("RPCNET_CASES") and records:
+        texts = [record.get("stdout", "") for record in records]
+        records = [record for record in records if "[ RUN      ]" in record.get("stdout", "") or record["returncode"] not in (0, 5)]  # 5: unittest had none
+        if not records:
+            names = ", ".join(LEFT_OUT.findall("\n".join(texts)))
+            print(f"not ok meson test: no case matches; {f'the cases are {names}' if names else 'this test has no cases'}\n0 1 0")
+            return 0
+        sys.argv[2] = "0"  # each failure has a record
     for record in records:
         counts = count(record)
         sums = [a + b for a, b in zip(sums, counts)]
         if counts[1] > 0:
             print(f"not ok {record['name']}: {', '.join(failed_cases(record))}")
+            print(f"# repeat: {repeat(record, sys.argv[1].partition('/meson-logs')[0])}")
         if record["result"] == "SKIP":
             print(f"skip {record['name']}: {reason(record)}")
     if sys.argv[2] != "0" and sums[1] == 0:
