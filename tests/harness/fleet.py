@@ -34,15 +34,18 @@ class Fleet(contextlib.ExitStack):
     """routes: patterns, or whole routes. patient: False leaves the product's own timeouts, for tests of them. role_in: the section
     whose tags make a worker. sections: those of all nodes, as Node.configure() takes them; limits=None gives the product's limits.
 
-    All nodes have the certificate of world.certs, which is for localhost and the first places. RPCNET_CA names it."""
+    All nodes have the certificate of world.certs, which is for localhost, these names and the first places. RPCNET_CA names it.
+    The directors are the seeds of each node that names none."""
 
-    def __init__(self, world, routes=("*",), *, patient=True, role_in="cluster", **sections):
+    def __init__(self, world, routes=("*",), *, patient=True, role_in="cluster", names=(), **sections):
         super().__init__()
         self.world, self.role_in, self.layers = world, role_in, [PATIENT if patient else {}, {"cluster": {"enabled": True}}, sections]
         self.routes = [{"method": route} if isinstance(route, str) else route for route in routes]
         self.directors, self.workers, self.gateways, self.commands, self.services = [], [], [], {}, {}
+        self._seeded = []
         world.certs = f"{world.work}/fleet-tls"
-        run("tools/certs", *(word for number in range(PLACES_MOST) for word in ("--ip", f"10.88.0.{number + 2}")), world.certs)
+        run("tools/certs", *(word for name in names for word in ("--name", name)),
+            *(word for number in range(PLACES_MOST) for word in ("--ip", f"10.88.0.{number + 2}")), world.certs)
         os.environ["RPCNET_CA"] = self.ca = f"{world.certs}/node.crt"
 
     # ---- members. Nothing runs before start(). name: also the node's ID. build: that of another version. sections: the node's own ----
@@ -56,8 +59,10 @@ class Fleet(contextlib.ExitStack):
         nodes.append(node := self._world_of(build).add(name or f"{role}{len(nodes)}"))
         for sections in *self.layers, {"cluster": {"node_id": name} if name else {}}, *layers:
             node.configure(**sections)
-        for member in self.directors + self.workers:
-            if member is node or not member.process:
+        if "seeds" not in node.sections["cluster"]:
+            self._seeded.append(node)
+        for member in self._seeded:
+            if not member.process:
                 member.configure(cluster={"seeds": [director.addr for director in self.directors if director is not member]})
         self.services[node] = []
         return node
