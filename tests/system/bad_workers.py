@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """usage: tests/system/bad_workers.py [--long] [--logs] [CASE...]
 
-A director with three workers, all with default settings. One worker fails at once, or lacks a
+A director with three workers, with default limits. One worker fails at once, or lacks a
 service. The director has a route for each strategy that may choose freely, and a client of the
 cluster calls with each of them too.
 
@@ -13,9 +13,7 @@ example: tests/system/bad_workers.py one_worker_fails_or_lacks_a_service
 """
 
 import asyncio
-import contextlib
 import json
-import os
 import signal
 import subprocess
 import sys
@@ -24,33 +22,28 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from with_library import rpcnet  # noqa: I001 (it starts this program again in the build environment)
 from cases import case, long_case, main, note
+from fleet import Fleet
 from nodes import BUILD, PATIENCE_S, check, until
 
 STRATEGIES = ("least_connections", "p2c_ewma", "round_robin", "random", "weighted")
 CALLERS = 6  # at a time, for each route and each client of the cluster
 
 
-class Farm(contextlib.ExitStack):
+class Farm(Fleet):
     """This process is in a place beside the nodes."""
 
-    def __init__(self, world, routes):
-        super().__init__()
-        self.director = world.add("director", limits=None, cluster={"enabled": True}, director={"enabled": True, "routes": routes})
-        member = {"enabled": True, "seeds": [self.director.addr], "tags": {"role": "worker"}}
-        self.workers = [world.add(f"w{i}", limits=None, cluster={**member, "node_id": f"w{i}"}) for i in range(3)]
-        world.start()
+    def __init__(self, world, routes, **options):
+        super().__init__(world, routes, limits=None, **options)
+        self.add_director()
+        for i in range(3):
+            self.add_worker(name=f"w{i}")
+        self.start()
         world.place().move_in()
-        os.environ["RPCNET_CA"] = f"{world.certs}/node.crt"
 
-    def serve(self, worker, how, methods):
-        process = subprocess.Popen([sys.executable, "tests/system/lib/worker_service.py", f"{worker.directory}/run/app.sock", how, *methods])
-        self.callback(process.wait)
-        self.callback(process.kill)
+    def attach(self, worker, how, methods):
+        service = self.serve(worker, "tests/system/lib/worker_service.py", f"{worker.directory}/run/app.sock", how, *methods)
         until(lambda: all(m in json.dumps(worker.ask("apps")) for m in methods), PATIENCE_S, f"{worker.name} serves {methods}")
-        return process
-
-    def settle(self):
-        until(lambda: len(self.director.ask("workers")["workers"]) == 3, PATIENCE_S, "the director has its workers")
+        return service.process
 
     def client(self, **options):
         return rpcnet.AsyncClient(self.director.addr, server_name="localhost", **options)
@@ -102,9 +95,8 @@ def three_workers(world, seconds):
     with Farm(world, [{"method": f"{s}.*", "strategy": s} for s in STRATEGIES]) as farm:
         bad = farm.workers[0]
         for worker in farm.workers[1:]:
-            farm.serve(worker, "works", each("shop") + each("mail"))
-        farm.serve(bad, "fails", each("shop"))
-        farm.settle()
+            farm.attach(worker, "works", each("shop") + each("mail"))
+        farm.attach(bad, "fails", each("shop"))
 
         def named(why):
             until(lambda: why in farm.row(bad).get("why", ""), PATIENCE_S, lambda: farm.row(bad))
@@ -128,8 +120,7 @@ def one_worker_fails_or_lacks_a_service(world):
 def a_new_method_is_found_before_gossip_brings_it(world):
     with Farm(world, [{"method": "random.*", "strategy": "random"}]) as farm:
         for worker in farm.workers:
-            farm.serve(worker, "works", ["random.old"])
-        farm.settle()
+            farm.attach(worker, "works", ["random.old"])
         until(lambda: all("rpcnet.methods" in farm.director.members()[w.id]["tags"] for w in farm.workers), PATIENCE_S, "all have an offer")
 
         async def deploy():
@@ -141,7 +132,7 @@ def a_new_method_is_found_before_gossip_brings_it(world):
                             await failed_share(client, "random.old", 12, 0)
                 for worker in farm.workers:
                     method = f"random.{worker.name}"
-                    await asyncio.to_thread(farm.serve, worker, "works", [method])
+                    await asyncio.to_thread(farm.attach, worker, "works", [method])
                     with rpcnet.AsyncClient(worker.addr, server_name="localhost") as near:
                         async with asyncio.timeout(PATIENCE_S):
                             while await failed_share(near, method, 1, 0):
@@ -162,11 +153,10 @@ def the_same_after_five_seconds(world):
 @long_case
 def a_service_hangs(world):
     """The callers give up long before the route's timeout, and the worker's other service goes on."""
-    with Farm(world, [{"method": "random.*", "strategy": "random"}]) as farm:
-        shops = [farm.serve(worker, "works", ["random.shop"]) for worker in farm.workers]
+    with Farm(world, [{"method": "random.*", "strategy": "random"}], patient=False) as farm:
+        shops = [farm.attach(worker, "works", ["random.shop"]) for worker in farm.workers]
         for worker in farm.workers:
-            farm.serve(worker, "works", ["random.mail"])
-        farm.settle()
+            farm.attach(worker, "works", ["random.mail"])
 
         async def share(**options):
             with farm.client(**options) as client:
@@ -187,9 +177,8 @@ def a_service_stops_and_comes_back(world):
     """The worker tells the director, so no call has to find it out."""
     with Farm(world, [{"method": "random.*", "strategy": "random"}]) as farm:
         first = farm.workers[0]
-        mail = [farm.serve(worker, "works", ["random.mail"]) for worker in farm.workers]
-        farm.serve(first, "works", ["random.shop"])
-        farm.settle()
+        mail = [farm.attach(worker, "works", ["random.mail"]) for worker in farm.workers]
+        farm.attach(first, "works", ["random.shop"])
 
         def offer():
             return farm.director.members()[first.id]["tags"].get("rpcnet.methods")
@@ -211,7 +200,7 @@ def a_service_stops_and_comes_back(world):
         until(lambda: offer() != both, PATIENCE_S, "the offer has changed")
         asyncio.run(asyncio.sleep(0.5))  # the lcores get the new workers
         check(asyncio.run(calls_at_first()) == 0, "the worker got calls of a method that it lacks")
-        farm.serve(first, "works", ["random.mail"])
+        farm.attach(first, "works", ["random.mail"])
         until(lambda: offer() == both, PATIENCE_S, "the offer is as before")
         check(asyncio.run(calls_at_first()) > 0, "the worker is not used again")
 
@@ -221,9 +210,8 @@ def ten_thousand_calls_on_one_connection(world):
     """As many as quic.max_concurrent_streams grants. Their requests are too long to be kept without
     a buffer."""
     routes = [{"method": "sleep"}, {"method": "late", "idempotent": True}]
-    with Farm(world, routes) as farm:
-        farm.settle()
-        service = farm.serve(farm.workers[0], "works", ["late"])
+    with Farm(world, routes, patient=False) as farm:
+        service = farm.attach(farm.workers[0], "works", ["late"])
 
         async def all_pass(method, params, while_open):
             with farm.client(calls=10_000) as client:

@@ -13,18 +13,18 @@ import importlib
 import json
 import os
 import sys
-import tempfile
 import zlib
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import choose, report
-from entry import enter
+from cases import case, fixture, main
+from fleet import Fleet
 from nodes import PATIENCE_S, Failed, World, check, until
-from python_site import Program, use_package
+from python_site import use_package
 
+NAMES = "w0", "w1"
 LARGE = os.urandom(5_000_000)
 
 
@@ -32,43 +32,38 @@ async def soon(condition: Callable[[], object], what: str) -> None:
     await asyncio.to_thread(until, condition, PATIENCE_S, what, 0.02)
 
 
-class Farm(contextlib.ExitStack):
+class Farm(Fleet):
     """This process is in a place beside the nodes."""
 
-    def start(self) -> None:
-        self.work = Path(self.enter_context(tempfile.TemporaryDirectory()))
+    def __init__(self, world: World) -> None:
+        super().__init__(world, [{"method": "job", "strategy": "consistent_hash"}])
+        self.work, self.holds = Path(world.work), 0
         use_package(self.work)
         self.rpcnet = importlib.import_module("rpcnet")
-        world = self.enter_context(World())
-        self.director = world.add("director", cluster={"enabled": True}, director={"enabled": True, "routes": [{"method": "job", "strategy": "consistent_hash"}]})
-        member = {"enabled": True, "seeds": [self.director.addr], "tags": {"role": "worker"}}
-        self.workers = {name: world.add(name, limits=None, cluster={**member, "node_id": name}) for name in ("w0", "w1")}
-        world.start()
+        self.add_director()
+        for name in NAMES:
+            self.add_worker("tests/system/lib/gated_service.py", f"{world.work}/{name}/run/app.sock", name, self.work, name=name, limits=None)
         world.place().move_in()
-        os.environ["RPCNET_CA"] = f"{world.certs}/node.crt"
-        self.programs: list[Program] = []
-        self.services: dict[str, Program] = {}
-        self.holds = 0
 
-    def serve(self, name: str) -> None:
-        socket, log = f"{self.workers[name].directory}/run/app.sock", self.work / f"{len(self.programs)}.log"
-        self.services[name] = self.enter_context(Program(log, sys.executable, "tests/system/lib/gated_service.py", socket, name, self.work))
-        self.programs.append(self.services[name])
+    def latest(self) -> dict[str, Any]:
+        """The last service of each worker."""
+        return {worker.name: self.services[worker][-1] for worker in self.workers}
 
     def runs(self, job: str) -> int:
-        return sum(program.log().count(f"began {job}\n") for program in self.programs)
+        return self.service_logs().count(f"began {job}\n")
 
     def total(self, counter: str) -> int:
-        return sum(worker.total("queue", counter) for worker in self.workers.values())
+        return sum(worker.total("queue", counter) for worker in self.workers)
 
     @contextlib.asynccontextmanager
     async def client(self, **options: Any) -> AsyncIterator[Any]:
         """A client that knows both workers with their services."""
-        for name in self.workers:
-            if name not in self.services or self.services[name].process.poll() is not None:
-                self.serve(name)
-        await soon(lambda: all("upload" in json.dumps(w.ask("apps")) for w in self.workers.values()), "the services are attached")
-        async with self.rpcnet.AsyncClient(self.director.addr, cluster=True, server_name="localhost", timeout=PATIENCE_S, **options) as client:
+        for worker in self.workers:
+            if self.services[worker][-1].process.poll() is not None:
+                self.serve(worker)
+        await soon(lambda: all("upload" in json.dumps(w.ask("apps")) for w in self.workers), "the services are attached")
+        async with (asyncio.timeout(2 * PATIENCE_S),
+                    self.rpcnet.AsyncClient(self.director.addr, cluster=True, server_name="localhost", timeout=PATIENCE_S, **options) as client):
             while len(offers := [w.tags.partition("rpcnet.methods=")[2].partition(",")[0] for w in await client.workers()]) < 2 or offers[0] != offers[1]:
                 await asyncio.sleep(0.02)
             yield client
@@ -91,6 +86,12 @@ class Farm(contextlib.ExitStack):
         before, answers = self.total("claims"), asyncio.gather(*jobs)
         await soon(lambda: self.total("claims") >= before + claims, "the client claims a place")
         return answers
+
+
+@fixture(scope="module")
+def farm(shared_world: World) -> Iterator[Farm]:
+    with Farm(shared_world) as made:
+        yield made.start()
 
 
 def worker_of(answer: bytes, request: bytes) -> str:
@@ -119,10 +120,11 @@ async def fails(job: Awaitable[str], kind: Any, text: str, may_have_run: bool = 
         raise Failed(f"no error {text!r}")
 
 
+@case
 async def jobs_are_bound_late(farm: Farm) -> None:
     """calls and streams of any size wait at the client, and all go to the worker that gets free"""
     async with farm.client(strategy="round_robin") as client:
-        first, second = [await farm.hold(client, worker=name) for name in farm.workers]
+        first, second = [await farm.hold(client, worker=name) for name in NAMES]
         jobs = await farm.queue(
             *(kind(client, f"late{i}") for i, kind in enumerate([call, upload] * 10)),
             call(client, "late20", LARGE),
@@ -136,10 +138,11 @@ async def jobs_are_bound_late(farm: Farm) -> None:
         check(all((w.failures, w.in_flight) == (0, 0) for w in await client.workers()), await client.workers())
 
 
+@case
 async def waiting_ends(farm: Farm) -> None:
     """a waiting job ends by its deadline, a cancellation, the option calls or the client's close, and never runs"""
     async with farm.client() as holder:
-        held = [await farm.hold(holder, worker=name) for name in farm.workers]
+        held = [await farm.hold(holder, worker=name) for name in NAMES]
         async with farm.client(calls=4) as client:
             jobs = await farm.queue(call(client, "never"), upload(client, "never"), claims=4)
             late = (kind(client, "never", timeout=0.3) for kind in (call, upload))
@@ -151,10 +154,11 @@ async def waiting_ends(farm: Farm) -> None:
             await asyncio.gather(jobs, return_exceptions=True)
         check(all(isinstance(error, farm.rpcnet.Cancelled) for error in await left), "the close has not ended the calls")
         await asyncio.gather(*(release() for release in held))
-        await asyncio.gather(*(call(holder, "after", worker=name) for name in farm.workers))
+        await asyncio.gather(*(call(holder, "after", worker=name) for name in NAMES))
         check(farm.runs("never") == 0, "a job has run after its end")
 
 
+@case
 async def keys_wait_for_their_worker(farm: Farm) -> None:
     """a job with a hash key waits for its own worker, and holds up no key of another"""
     async with farm.client(strategy="consistent_hash") as client:
@@ -166,6 +170,7 @@ async def keys_wait_for_their_worker(farm: Farm) -> None:
         check(await jobs == ["w0", "w0"], "the key has moved")
 
 
+@case
 async def keys_leave_a_hung_worker(farm: Farm) -> None:
     """the keys of a worker whose only place is stuck go to the other worker, also through a director"""
 
@@ -181,6 +186,7 @@ async def keys_leave_a_hung_worker(farm: Farm) -> None:
         await release()
 
 
+@case
 async def clients_share_the_places(farm: Farm) -> None:
     """the batches of two clients run once"""
     async with farm.client() as one, farm.client(strategy="least_load") as other:
@@ -188,40 +194,32 @@ async def clients_share_the_places(farm: Farm) -> None:
         check(farm.runs("batch") == 200, f"{farm.runs('batch')} runs")
 
 
+@case
 async def a_redeployment_loses_no_job(farm: Farm) -> None:
     """waiting jobs outlast all services, and go to the first new one"""
     async with farm.client() as client:
-        held = [await farm.hold(client, worker=name) for name in farm.workers]
+        held = [await farm.hold(client, worker=name) for name in NAMES]
         jobs = await farm.queue(*(kind(client, "kept") for kind in [call, upload] * 4))
-        for service in farm.services.values():
+        for service in farm.latest().values():
             service.process.kill()
             service.wait()
         await asyncio.gather(*(fails(release(), farm.rpcnet.Unavailable, "has ended", True) for release in held))
-        farm.serve("w1")
+        farm.serve(farm.workers[1])
         check(set(await jobs) == {"w1"} and farm.runs("kept") == 8, "a job has not run once, at w1")
 
 
+@case
 async def idempotent_jobs_outlive_their_service(farm: Farm) -> None:
     """a job is repeated at another worker if its service or its client calls it idempotent"""
     for method in "repeatable", "job":
         async with farm.client() as client:
             client.idempotent("job")
             release = await farm.hold(client, method)
-            name, service = next((n, s) for n, s in farm.services.items() if f"held{farm.holds}\n" in s.log())
+            name, service = next((n, s) for n, s in farm.latest().items() if f"held{farm.holds}\n" in s.log())
             service.process.kill()
             service.wait()
             check(await release() != name, "the dead service has answered")
 
 
-CASES = [jobs_are_bound_late, waiting_ends, keys_wait_for_their_worker, keys_leave_a_hung_worker, clients_share_the_places, a_redeployment_loses_no_job, idempotent_jobs_outlive_their_service]
-
-
-def main() -> int:
-    enter()
-    chosen = choose(CASES)
-    with Farm() as farm:
-        farm.start()
-        return not all(report(case.__doc__, lambda case=case: asyncio.wait_for(case(farm), 2 * PATIENCE_S)) for case in chosen)
-
-
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

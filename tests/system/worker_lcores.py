@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """usage: tests/system/worker_lcores.py [CASE...]
 
-A director with the default settings uses the lcores of its workers, and their answers reach its own lcores.
+A director uses the lcores of its workers, and their answers reach its own lcores.
 
 Prints "ok NAME" or "not ok NAME: why" lines.
 
@@ -14,15 +14,15 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from cases import case, main
+from fleet import Fleet
 from nodes import BUILD, PATIENCE_S, PORT, check, until
 
 
 @case
 def a_busy_director_finds_the_other_lcore(world):
-    director = world.add("director", cluster={"enabled": True}, director={"enabled": True, "routes": [{"method": "sleep", "tags": {"role": "worker"}}]})
-    worker = world.add("worker", cluster={"enabled": True, "tags": {"role": "worker"}, "seeds": [director.addr]}, lcores={"count": 2})
-    director.start()
-    worker.start()
+    fleet = Fleet(world, ["sleep"])
+    director, worker = fleet.add_director(), fleet.add_worker(lcores={"count": 2})
+    fleet.start()
     until(lambda: director.total("pool", "conns_ready") == 1, PATIENCE_S, "the director has a connection")
     options = ["--method", "sleep", "--outstanding", 32, "--duration", 600, "--quiet"]
     with world.place().popen(f"{BUILD}/tools/bench/rpcnet-bench", "throughput", director.addr, *options, stdout=subprocess.DEVNULL) as load:
@@ -36,10 +36,9 @@ def a_busy_director_finds_the_other_lcore(world):
 @case
 def no_lcore_gets_two_connections_when_others_are_out_of_reach(world):
     """Four ports reach at most four of the eight lcores."""
-    director = world.add("director", cluster={"enabled": True}, port={"dial_ports": 4},
-                         director={"enabled": True, "routes": [{"method": "sleep", "tags": {"role": "worker"}}]})
-    world.add("worker", cluster={"enabled": True, "tags": {"role": "worker"}, "seeds": [director.addr]}, lcores={"count": 8})
-    world.start()
+    fleet = Fleet(world, ["sleep"])
+    director, _ = fleet.add_director(port={"dial_ports": 4}), fleet.add_worker(lcores={"count": 8})
+    fleet.start()
     until(lambda: director.total("pool", "conns_ready") == 1, PATIENCE_S, "the director has a connection")
     options = ["--method", "sleep", "--outstanding", 100, "--duration", 2, "--quiet"]
     world.place().run(f"{BUILD}/tools/bench/rpcnet-bench", "throughput", director.addr, *options)
@@ -51,11 +50,9 @@ def no_lcore_gets_two_connections_when_others_are_out_of_reach(world):
 @case
 def each_of_32_lcores_has_a_dial_port(world):
     """A hash over 64 ports would leave about four lcores without one, for each worker."""
-    director = world.add("director", cluster={"enabled": True}, lcores={"count": 32},
-                         director={"enabled": True, "routes": [{"method": "echo", "tags": {"role": "worker"}}]})
-    director.start()
-    for name in ("first", "second"):
-        world.add(name, cluster={"enabled": True, "tags": {"role": "worker"}, "seeds": [director.addr]}).start()
+    fleet = Fleet(world, ["echo"])
+    director, _, _ = fleet.add_director(lcores={"count": 32}), fleet.add_worker(), fleet.add_worker()
+    fleet.start()
     until(lambda: director.total("pool", "conns_ready") == 64, PATIENCE_S, "each lcore has a connection to each worker")
     blind = director.total("lcore", "dial_blind")
     check(blind <= director.total("pool", "dial_failures"), f"{blind} connections were dialled blind")  # a busy machine may fail dials
