@@ -126,12 +126,19 @@ int rn_sandbox_enter(uint32_t uid, uint32_t gid, int seccomp, const struct rn_sy
     snprintf(why, why_bytes, "cannot become user %u, group %u: %s", uid, gid, strerror(errno));
     return RN_ERR_SYS;
   }
-  if (drop_all_caps() != RN_OK || rn_sys_not_dumpable() != RN_OK) {
+  if (drop_all_caps() != RN_OK) {
     snprintf(why, why_bytes, "capabilities could not be dropped on every thread");
     return RN_ERR_SYS;
   }
-  if (seccomp && filter(more, more_count) != RN_OK) {
-    snprintf(why, why_bytes, "seccomp filter: %s", strerror(errno));
+  if (rn_sys_not_dumpable() != RN_OK) {
+    snprintf(why, why_bytes, "cannot hide its memory from other processes: " RN_SYS_PRCTL_FAILS,
+             strerror(errno));
+    return RN_ERR_SYS;
+  }
+  const int err = seccomp ? filter(more, more_count) : RN_OK;
+  if (err != RN_OK) {
+    snprintf(why, why_bytes, "no seccomp filter: %s. " RN_SYS_OR_NO_SANDBOX,
+             rn_sys_seccomp_why(err));
     return RN_ERR_SYS;
   }
   return RN_OK;

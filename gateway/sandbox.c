@@ -57,13 +57,14 @@ bool rn_gw_drop_privileges(const char *user) {
     rn_error("cannot give up the capabilities: %s", strerror(errno));
     return false;
   }
-  (void)rn_sys_not_dumpable();
+  if (rn_sys_not_dumpable() != RN_OK)
+    rn_error("other processes of this user can read the gateway's keys: " RN_SYS_PRCTL_FAILS,
+             strerror(errno));
   return true;
 }
 
 void rn_gw_filter_calls(void) {
   struct rn_sys_call all[(sizeof(rn_lookup_calls) + sizeof(own_calls)) / sizeof(own_calls[0])];
   memcpy(mempcpy(all, own_calls, sizeof(own_calls)), rn_lookup_calls, sizeof(rn_lookup_calls));
-  if (rn_sys_seccomp(all, sizeof(all) / sizeof(all[0]), RN_SYS_DENY_EPERM) != RN_OK)
-    rn_warn("system calls are not filtered: %s", strerror(errno));
+  (void)rn_sys_seccomp_or_log(all, sizeof(all) / sizeof(all[0]));
 }

@@ -7,5 +7,5 @@
 bool rn_gw_drop_privileges(const char *user);
 
 /* From now on the process cannot start a program, open a file for writing, or listen at another
- * port. */
+ * port. If the filter cannot be installed, that is logged, and the process goes on. */
 void rn_gw_filter_calls(void);

@@ -4,7 +4,6 @@
  *   rpcnet-export URL CA TIMEOUT_MS SERVICE NODE [--no-sandbox]
  *
  * Settings without a key in the configuration come from OpenTelemetry's environment variables. */
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -42,8 +41,7 @@ static void enter_sandbox(void) {
   struct rn_sys_call
       all[(sizeof(rn_lookup_calls) + sizeof(curl_calls)) / sizeof(struct rn_sys_call)];
   memcpy(mempcpy(all, rn_lookup_calls, sizeof(rn_lookup_calls)), curl_calls, sizeof(curl_calls));
-  if (rn_sys_seccomp(all, sizeof(all) / sizeof(all[0]), RN_SYS_DENY_EPERM) != RN_OK)
-    rn_warn("system calls are not filtered: %s", strerror(errno));
+  (void)rn_sys_seccomp_or_log(all, sizeof(all) / sizeof(all[0]));
 }
 
 /* Takes the records that wait in the channel. False: control sends no more. */

@@ -83,5 +83,5 @@ static const struct rn_sys_call calls[] = {
 };
 
 int rn_control_sandbox(void) {
-  return rn_sys_seccomp(calls, sizeof(calls) / sizeof(calls[0]), RN_SYS_DENY_EPERM);
+  return rn_sys_seccomp_or_log(calls, sizeof(calls) / sizeof(calls[0]));
 }

@@ -336,7 +336,8 @@ void rn_startup_correct(const struct rn_startup *s, struct rn_parent_msg *hello,
 
 bool rn_startup_protect(void) {
   if (rn_sys_not_dumpable() != RN_OK) {
-    rn_error("cannot protect this process from others of its user");
+    rn_error("cannot protect this process from others of its user: " RN_SYS_PRCTL_FAILS,
+             strerror(errno));
     return false;
   }
   if (!rn_keys_init())

@@ -71,10 +71,14 @@ int main(int argc, char **argv) {
     return 2;
   }
   (void)signal(SIGINT, SIG_IGN); /* Ctrl-C reaches all processes of the node; rpcnetd acts on it */
-  if (rn_sys_not_dumpable() != RN_OK ||
-      (argc == 3 &&
-       rn_sys_seccomp(calls, sizeof(calls) / sizeof(calls[0]), RN_SYS_DENY_EPERM) != RN_OK)) {
-    rn_error("seccomp filter: %s", strerror(errno));
+  if (rn_sys_not_dumpable() != RN_OK) {
+    rn_error("cannot hide its memory from other processes: " RN_SYS_PRCTL_FAILS, strerror(errno));
+    return EXIT_FAILURE;
+  }
+  const size_t count = sizeof(calls) / sizeof(calls[0]);
+  const int err = argc == 3 ? rn_sys_seccomp(calls, count, RN_SYS_DENY_EPERM) : RN_OK;
+  if (err != RN_OK) {
+    rn_error("no seccomp filter: %s. " RN_SYS_OR_NO_SANDBOX, rn_sys_seccomp_why(err));
     return EXIT_FAILURE;
   }
   for (;;)

@@ -1,6 +1,5 @@
 /* control/resolve/resolve_main.c: rpcnet-resolve, which looks up host names for rpcnet-control
  * (control/shared/resolve_msg.h). */
-#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
@@ -63,8 +62,8 @@ int main(int argc, char **argv) {
   setenv("RES_OPTIONS", "timeout:2 attempts:1", 0);
   signal(SIGINT, SIG_IGN); /* Ctrl-C reaches all processes of the node; rpcnetd acts on it */
   const struct rn_sys_calls allowed = RN_SYS_CALLS(rn_lookup_calls);
-  if (sandbox && rn_sys_seccomp(allowed.calls, allowed.count, RN_SYS_DENY_EPERM) != RN_OK)
-    rn_warn("system calls are not filtered: %s", strerror(errno));
+  if (sandbox)
+    (void)rn_sys_seccomp_or_log(allowed.calls, allowed.count);
   while (serve(RN_RESOLVE_FD_CHANNEL))
     continue;
   return EXIT_SUCCESS;

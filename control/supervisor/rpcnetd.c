@@ -215,6 +215,16 @@ static int find_users(struct rn_parent *p) {
   return err;
 }
 
+static void forbid_new_code(void) {
+  if (rn_sys_no_new_code() == RN_OK)
+    return;
+  if (errno == EINVAL)
+    rn_info("this kernel cannot keep the node's processes from writing new code (Linux 6.3 can). "
+            "MemoryDenyWriteExecute=yes does that in a systemd unit");
+  else
+    rn_error("the node's processes can write new code: " RN_SYS_PRCTL_FAILS, strerror(errno));
+}
+
 static int prepare(struct rn_parent *p) {
   if (rn_sys_signals(signals, &p->signal_fd) != RN_OK ||
       getrandom(p->seed, sizeof(p->seed), 0) != sizeof(p->seed)) {
@@ -222,8 +232,8 @@ static int prepare(struct rn_parent *p) {
     return RN_ERR_SYS;
   }
   allow_descriptors();
-  if (p->cfg.node.sandbox && rn_sys_no_new_code() != RN_OK)
-    rn_info("this kernel cannot keep the node's processes from writing new code (Linux 6.3 can)");
+  if (p->cfg.node.sandbox)
+    forbid_new_code();
   int err = find_users(p);
   if (err == RN_OK)
     err = make_blocks(p);

@@ -17,8 +17,11 @@ int rn_sys_drop_caps(void);
 /* The calling thread's permitted capabilities as a bit mask; 0: none. */
 uint64_t rn_sys_caps(void);
 
+/* The end of a log line about a failure of the next two functions. Its argument is strerror(). */
+#define RN_SYS_PRCTL_FAILS "prctl: %s. Allow this call in the systemd unit or container's profile"
+
 /* From now on, this process and all that it starts cannot make memory executable that is or was
- * writable. RN_OK, or RN_ERR_SYS: Linux is older than 6.3. */
+ * writable. RN_OK, or RN_ERR_SYS: errno is EINVAL if Linux is older than 6.3. */
 int rn_sys_no_new_code(void);
 
 /* No core dump, no ptrace by the same user, /proc/self owned by root. RN_OK or RN_ERR_SYS. */

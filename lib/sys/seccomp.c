@@ -18,6 +18,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "sys/log.h"
 #include "util/err.h"
 
 #if defined(__x86_64__)
@@ -90,8 +91,41 @@ int rn_sys_seccomp(const struct rn_sys_call *table, size_t count, enum rn_sys_de
   ret(&p, deny == RN_SYS_DENY_KILL ? SECCOMP_RET_KILL_PROCESS : SECCOMP_RET_ERRNO | EPERM);
 
   struct sock_fprog prog = { .len = p.len, .filter = p.code };
-  if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 ||
-      syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, &prog) != 0)
+  if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
     return RN_ERR_SYS;
-  return RN_OK;
+  const long got = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_TSYNC, &prog);
+  if (got > 0) /* the ID of a thread that cannot take the filter */
+    errno = ESRCH;
+  return got == 0 ? RN_OK : RN_ERR_SYS;
+}
+
+const char *rn_sys_seccomp_why(int err) {
+  if (err != RN_ERR_SYS)
+    return "the table of allowed calls is invalid or too long. Please report this bug";
+  switch (errno) {
+  case EPERM:
+  case EACCES:
+    return "the system call seccomp is forbidden here. Add it to SystemCallFilter= of the systemd "
+           "unit, or to the container's profile";
+  case ENOSYS:
+  case EINVAL:
+    return "the system call seccomp is missing here. Use a kernel with CONFIG_SECCOMP_FILTER, and "
+           "no emulator or container profile that hides it";
+  case ENOMEM:
+    return "the kernel has no room for another seccomp filter. Free memory, or start the program "
+           "under fewer filters";
+  case ESRCH:
+    return "a thread has a seccomp filter of its own. Remove the plugin or preloaded library that "
+           "installs it";
+  default:
+    return "the system call seccomp fails with an unusual error. Allow it in the systemd unit or "
+           "the container's profile";
+  }
+}
+
+int rn_sys_seccomp_or_log(const struct rn_sys_call *table, size_t count) {
+  const int err = rn_sys_seccomp(table, count, RN_SYS_DENY_EPERM);
+  if (err != RN_OK)
+    rn_error("system calls are not filtered: %s", rn_sys_seccomp_why(err));
+  return err;
 }

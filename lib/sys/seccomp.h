@@ -52,5 +52,16 @@ enum rn_sys_deny {
 
 /* Allows the table's calls, nothing else, for all threads of the process, for ever. Sets
  * no_new_privs. x86-64 and aarch64 only; calls of another architecture's ABI are denied. RN_OK,
- * RN_ERR_INVAL, or RN_ERR_SYS (the kernel has no seccomp: errno says). */
+ * RN_ERR_INVAL, or RN_ERR_SYS (the kernel refuses the filter: errno says why). */
 int rn_sys_seccomp(const struct rn_sys_call *table, size_t count, enum rn_sys_deny deny);
+
+/* For a node's process that refuses to run without its filter: one more remedy for the log. */
+#define RN_SYS_OR_NO_SANDBOX "Or set node.sandbox: false, to run without filters"
+
+/* The cause and the remedy of the error that rn_sys_seccomp has just returned. Reads errno. The
+ * text is static. */
+const char *rn_sys_seccomp_why(int err);
+
+/* rn_sys_seccomp with RN_SYS_DENY_EPERM, for a program that goes on without its filter. A failure
+ * is logged as an error, so that no log level hides it. */
+int rn_sys_seccomp_or_log(const struct rn_sys_call *table, size_t count);
