@@ -2,6 +2,7 @@
 
 import ctypes
 import hashlib
+import importlib.util
 import os
 import signal
 import subprocess
@@ -12,19 +13,31 @@ from pathlib import Path
 from nodes import BUILD, PATIENCE_S, check, run, until
 
 ROOT = Path(__file__).resolve().parents[2]
+SOURCE = ROOT / "sdk/python/rpcnet"
 CLONE_NEWNET = 0x40000000
 
 
-def use_package(work):
-    """From now on, this process and its children import rpcnet and generated modules from the directory that is returned.
-    build/release is made without Python's headers, so its tests take the module in C from build/clang."""
+def native_module():
+    """build/release is made without Python's headers, and Python cannot load what has ASan. Their tests take the module from build/clang."""
     # A job that does not wait for the build would pass only where an earlier run has left the module.
     check("build/clang" in os.environ.get("RPCNET_NEEDS", "build/clang").split(","), "this program's line in plan.py lacks build/clang")
+    built = [path for build in (BUILD, "build/clang") if (path := ROOT / build / "sdk/python/_native.abi3.so").exists() and b"__asan_init" not in path.read_bytes()]
+    check(built, "sdk/python/_native.abi3.so is not built in build/clang")
+    return built[0]
+
+
+def import_package():
+    """Imports rpcnet without making a file, for a program whose modules import it at their top. Its children need use_package()."""
+    spec = importlib.util.spec_from_file_location("rpcnet", SOURCE / "__init__.py", submodule_search_locations=[str(SOURCE), str(native_module().parent)])
+    sys.modules["rpcnet"] = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(sys.modules["rpcnet"])
+
+
+def use_package(work):
+    """From now on, this process and its children import rpcnet and generated modules from the directory that is returned."""
     site = Path(work, "site")
     (site / "rpcnet").mkdir(parents=True)
-    built = [path for build in (BUILD, "build/clang") if (path := ROOT / build / "sdk/python/_native.abi3.so").exists()]
-    check(built, "sdk/python/_native.abi3.so is not built in build/clang")
-    for path in built[0], ROOT / "sdk/python/rpcnet/grpc", *(ROOT / "sdk/python/rpcnet").glob("*.*"):
+    for path in native_module(), SOURCE / "grpc", *SOURCE.glob("*.*"):
         (site / "rpcnet" / path.name).symlink_to(path)
     os.environ["PYTHONPATH"] = str(site)
     sys.path.insert(0, str(site))

@@ -2,11 +2,11 @@
 import asyncio
 import contextlib
 import contextvars
-import functools
 import threading
 import time
 
 import rpcnet
+from cases import case, fixture
 from helpers import logged, raises, same
 from nodes import PATIENCE_S, check, until
 from service_cases import _waiting
@@ -67,18 +67,14 @@ def _raise(error):
     raise error
 
 
-def _in_threads_and_tasks(case):
-    @functools.wraps(case)
-    async def both(_):
-        for is_async in False, True:
-            rig = _Rig(f"{case.__name__}.{is_async}", is_async)
-            with logged() as rig.log:
-                await case(rig)
-
-    return both
+@fixture(params=["threads", "tasks"])
+def rig(scene, request):
+    made = _Rig(f"{request.node.originalname}.{request.param}", request.param == "tasks")
+    with logged() as made.log:
+        yield made
 
 
-@_in_threads_and_tasks
+@case
 async def batch_slots(rig):
     """the declared number of batches run, one more fills, and further calls wait in the node; no batch sees the ContextVars of another"""
     mark, requests = contextvars.ContextVar("mark"), list(map(str, range(80)))
@@ -90,7 +86,7 @@ async def batch_slots(rig):
     same(list(map(len, rig.batches)), [20] * 4)
 
 
-@_in_threads_and_tasks
+@case
 async def batch_wait(rig):
     """a batch that is not full begins after max_wait, which counts from the end of the batch before"""
     async with rig.serving(gated=True, max_wait=0.1):
@@ -105,7 +101,7 @@ async def batch_wait(rig):
         check(time.monotonic() - freed_s > 0.09, "the second batch has not waited")  # a busy machine only adds to this
 
 
-@_in_threads_and_tasks
+@case
 async def batch_deadline(rig):
     """a short deadline ends the wait of a batch, and fails only its own call"""
     async with rig.serving(gated=True):
@@ -120,7 +116,7 @@ async def batch_deadline(rig):
         same(await _outcomes(patient), ["patient"])
 
 
-@_in_threads_and_tasks
+@case
 async def batch_cancellation(rig):
     """a cancelled call leaves a batch that fills, and does not disturb one that runs; a task ends with its last caller"""
     async with rig.serving(gated=True, max_size=2, concurrent_batches=2):
@@ -142,7 +138,7 @@ async def batch_cancellation(rig):
     same(rig.batches, [["a", "b"], ["c", "d"], ["e", "f"]])
 
 
-@_in_threads_and_tasks
+@case
 async def batch_errors(rig):
     """a wrong request, a wrong result or a returned exception fails one call; a raised one, or a wrong list, fails its batch, which never runs again"""
     def handle(texts):
@@ -156,7 +152,7 @@ async def batch_errors(rig):
     same((len(rig.batches), len(rig.log)), (5, 5))
 
 
-@_in_threads_and_tasks
+@case
 async def batch_is_split(rig):
     """if the method is idempotent, only the request that makes the handler raise fails, even if the handler has changed the others"""
     async with rig.serving(lambda lists: [840 // one.pop() for one in lists], max_size=8, idempotent=True, takes="json"):
@@ -164,7 +160,7 @@ async def batch_is_split(rig):
     same(sorted(map(len, rig.batches)), [1, 1, 2, 2, 4, 4, 8])
 
 
-@_in_threads_and_tasks
+@case
 async def batch_without_backend(rig):
     """an error that no request has caused reaches every caller, and splits no batch"""
     async with rig.serving(lambda _: _raise(rpcnet.Unavailable("down")), max_size=2, idempotent=True):
@@ -172,7 +168,7 @@ async def batch_without_backend(rig):
     same(len(rig.batches), 1)
 
 
-@_in_threads_and_tasks
+@case
 async def batch_drain(rig):
     """a service that ends runs its gathered calls at once, and can start again"""
     async with rig.serving():
@@ -184,7 +180,8 @@ async def batch_drain(rig):
             await rig.service.start()
 
 
-async def batch_options(_):
+@case
+async def batch_options(scene):
     """a typed method gets batches too, with its own errors; wrong options are named"""
     import kv
 

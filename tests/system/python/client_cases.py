@@ -8,6 +8,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import rpcnet
+from cases import case
 from helpers import once_served, raises, same, script
 from nodes import BUILD, PATIENCE_S, check, run, until
 from python_site import ROOT, Program, dev_node
@@ -15,6 +16,7 @@ from python_site import ROOT, Program, dev_node
 TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
 
+@case
 def first_programs(scene):
     """the examples have at most 10 and 5 lines, and talk; so does a script on examples/rpcnet.py"""
     service, client = (ROOT / "examples/python" / name for name in ("greeter.py", "greet.py"))
@@ -28,6 +30,7 @@ def first_programs(scene):
         same((greeter.wait(), greeter.log()), (0, ""))
 
 
+@case
 def results(scene):
     """results of each size and type come back, also to many threads at once"""
     for data in b"", bytearray(b"a"), memoryview(b"abc")[1:], os.urandom(300_000):
@@ -37,6 +40,7 @@ def results(scene):
         same(list(pool.map(lambda i: int(scene.client.call("same", str(i))), range(200))), list(range(200)))
 
 
+@case
 def servers(scene):
     """a client tells which server it uses, and why it has no spare one"""
     scene.client.call("same")
@@ -49,6 +53,7 @@ def servers(scene):
         unused.servers()
 
 
+@case
 def mistakes(scene):
     """a wrong argument or option is named at once"""
     call = scene.client.call
@@ -73,6 +78,7 @@ def mistakes(scene):
     same((type(copy), copy.code, copy.may_have_run, str(copy)), (rpcnet.Unimplemented, rpcnet.Code.UNIMPLEMENTED, False, str(caught.error)))
 
 
+@case
 def context(scene):
     """caller, deadline, metadata and trace reach the handler, and the calls that it derives"""
     long_state = ",".join(f"{key}={'x' * 200}" for key in "abc")
@@ -91,6 +97,7 @@ def context(scene):
     same((dict(answered), dict(caught.error.metadata), caught.error.details), ({"served-by": "python"}, {"served-by": "python"}, b"\0why"))
 
 
+@case
 def streams(scene):
     """items go both ways, from iterables and one by one; a failed stream has its code and text"""
     client = scene.client
@@ -117,6 +124,7 @@ def streams(scene):
         list(client.stream("deaf", (str(1 // i) for i in (1, 0))))
 
 
+@case
 def flow_control(scene):
     """a side that does not read holds the other back, and a dropped stream closes its generator"""
     def settled(count):
@@ -136,6 +144,7 @@ def flow_control(scene):
         check(settled(lambda: len(sent)) < 3000, f"{len(sent)} items were sent to a handler that does not read")
 
 
+@case
 async def in_asyncio(scene):
     """calls run side by side, streams too, and closing the client ends them"""
     async def letters():
@@ -159,6 +168,7 @@ async def in_asyncio(scene):
         await client.call("same")
 
 
+@case
 def lifetimes(scene):
     """a client outlives an event loop and a fork, another thread may close it, and a dropped one frees its sockets"""
     files = len(os.listdir("/proc/self/fd"))
@@ -181,6 +191,7 @@ def lifetimes(scene):
         same((program.wait(), program.log().count("b'both'")), (0, 2))
 
 
+@case
 def ctrl_c(scene):
     """Ctrl-C ends a blocked call or stream, and cancels its handler"""
     for label, line, seen in (("call", 'rpcnet.Client().call("hang", "ctrl-call", timeout=3600)', "cancelled ctrl-call"),
@@ -194,6 +205,7 @@ def ctrl_c(scene):
                 scene.served.awaits(seen)
 
 
+@case
 def cluster(scene):
     """a client of a cluster lists, chooses and calls workers"""
     async def in_asyncio():

@@ -7,6 +7,7 @@ import re
 
 import numpy
 import rpcnet
+from cases import case
 from helpers import logged, raises, same, script
 from nodes import BUILD, PATIENCE_S, check, run
 from python_site import ROOT
@@ -21,7 +22,8 @@ async def _returning(value):
     return value
 
 
-async def text_and_json(_):
+@case
+async def text_and_json(scene):
     """each kind of handler takes and returns text or JSON, also for curl and rpcnet-call; a wrong request gets INVALID_ARGUMENT"""
     service = rpcnet.Service()
     service.method("as_text", takes="text")(lambda text: f"query: {text}")
@@ -74,6 +76,7 @@ async def text_and_json(_):
             service.method("wrong", takes=wrong)(len)
 
 
+@case
 def annotation_does_not_fit(scene):
     """a handler whose annotation rules out what it gets causes one warning, and no other handler does"""
     handlers = {  # by decorator: the annotations that cause a warning, and those that do not

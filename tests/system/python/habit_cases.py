@@ -14,7 +14,7 @@ from pathlib import Path
 from unittest import mock
 
 import rpcnet
-import shapes
+from cases import case
 from helpers import once_served, raises, same, script
 from nodes import BUILD, PATIENCE_S, check, run, until
 from python_site import ROOT, dev_node
@@ -39,6 +39,7 @@ async def _all(stream):
     return [item async for item in stream]
 
 
+@case
 def arrays(scene):
     """each buffer is one whole request, result or item; what has no bytes is refused"""
     client = scene.client
@@ -48,7 +49,7 @@ def arrays(scene):
     for wrong in {"prompt": "x"}, collections.ChainMap({"prompt": "x"}):
         with raises(TypeError, "only its keys"):
             client.stream("once", wrong)
-    typed = shapes.ShapesClient(client)
+    typed = scene.shapes.ShapesClient(client)
     same((typed.sum(b"\1\2"), typed.words("one text"), typed.words(["two", "texts"])), (3, 1, 2))
     with raises(TypeError, "only its keys"):
         typed.words({"a": "b"})
@@ -90,6 +91,7 @@ def arrays(scene):
         asyncio.run(main())""")
 
 
+@case
 async def surplus_items(scene):
     """a method with one request fails if more come: before, while or after its handler runs; the caller need not send its end"""
     service, gate = rpcnet.Service(), threading.Event()
@@ -127,6 +129,7 @@ async def surplus_items(scene):
                 same(await _all(stream), [b"no end"])
 
 
+@case
 async def context_variables(scene):
     """each call starts with the service's ContextVars, and the thread that reads an iterable has its caller's"""
     user = contextvars.ContextVar("user", default="nobody")
@@ -153,6 +156,7 @@ async def context_variables(scene):
     same(list(scene.client.stream("upper", (user.get() for _ in range(2)))), [b"CALLER"] * 2)
 
 
+@case
 async def cancelled_tasks(scene):
     """a stream ends with the task that reads it, though a traceback keeps it; one read that times out does not end it"""
     client, began = rpcnet.AsyncClient(), asyncio.Queue()
@@ -207,6 +211,7 @@ async def cancelled_tasks(scene):
         same(await anext(stream), b"GOES ON")
 
 
+@case
 def exits(scene):
     """a process that exits cancels its calls at once and in silence, whichever thread waits for them; functions of atexit can still call"""
     jobs = """
@@ -253,6 +258,7 @@ def _shorten_idle_timeout(port):
     run(ROOT / BUILD / "tools/rpcnetctl", "reload", env={**os.environ, "RPCNET_DEV": port})
 
 
+@case
 def busy_program(scene):
     """streams and long calls outlive the idle timeout while the program is busy, also in a blocked loop or hub; their threads then end"""
     with dev_node(scene.work, "--listen", "8061"):
@@ -291,6 +297,7 @@ def busy_program(scene):
                 time.sleep(0.02)""")
 
 
+@case
 def many_clients(scene):
     """a hundred clients of an event loop with a stream each share one thread"""
     with dev_node(scene.work, "--listen", "8062"):
@@ -307,6 +314,7 @@ def many_clients(scene):
             asyncio.run(main())""")
 
 
+@case
 def killed_client(scene):
     """the jobs of a client that is killed are cancelled after quic.max_idle_timeout"""
     with dev_node(scene.work, "--listen", "8060"), script(scene, "abandoned", """
@@ -372,6 +380,7 @@ CHILDREN = """
     """
 
 
+@case
 def children_of_handlers(scene):
     """a handler's child gets signals as any process does, and neither they nor its exit reach the service; it does not hide the service's death"""
     ways = {"one": "service.run()", "two": "service.run(2)", "uvloop": "import uvloop; uvloop.run(service.serve())"}
@@ -388,6 +397,7 @@ def children_of_handlers(scene):
         same(programs["uvloop"].wait(), 0)
 
 
+@case
 def greenlets(scene):
     """under gevent, calls and streams overlap, and a greenlet that is killed or times out cancels its call"""
     for name, first, second in ("patched", "patch_all()", ""), ("late", "", "patch_all(thread=False)"), ("unpatched", "", ""):
@@ -438,6 +448,7 @@ def greenlets(scene):
             gevent.wait()""")
 
 
+@case
 def several_loops(scene):
     """threads with an event loop each share an AsyncClient, also with uvloop; the sockets of finished loops are freed"""
     import uvloop
@@ -463,6 +474,7 @@ def several_loops(scene):
         same([type(future.exception(PATIENCE_S)) for future in waiting], [rpcnet.Cancelled] * 2)
 
 
+@case
 def start_hooks(scene):
     """hooks run in each process, also in a new one, before it gets calls; one that fails or still loads does not keep the service"""
     go = scene.work / "loaded"
@@ -501,6 +513,7 @@ def start_hooks(scene):
             same((program.wait(), program.log().count("ZeroDivisionError")), (1, 1))
 
 
+@case
 async def cancel_callbacks(scene):
     """a function of on_cancel runs once for a call that is cancelled or late, whatever its handler does, and never for another call"""
     service, began, told = rpcnet.Service(), [], []

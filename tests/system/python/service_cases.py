@@ -11,11 +11,13 @@ from functools import partial
 from pathlib import Path
 
 import rpcnet
+from cases import case, long_case
 from helpers import once_served, raises, same, script
 from nodes import BUILD, LONG, PATIENCE_S, check, run, until
 from python_site import ROOT, Program, dev_node
 
 
+@case
 def handler_raises(scene):
     """an Error gives its code; any other exception gives INTERNAL without its text, and a logged traceback"""
     for method in "throw", "throw_async":
@@ -32,6 +34,7 @@ def handler_raises(scene):
     check("throw_async: the handler failed\nTraceback" in scene.served.log(), scene.served.log())
 
 
+@case
 def handler_blocks(scene):
     """while handlers block, their callers get DEADLINE_EXCEEDED in time, and other calls go on"""
     with ThreadPoolExecutor(4) as pool:
@@ -49,6 +52,7 @@ def _waiting():
     return json.loads(run(ROOT / BUILD / "tools/rpcnetctl", "stats", "--json"))["lcores"][0]["metrics"]["apps"]["waiting"]
 
 
+@case
 async def threads_are_limited(scene):
     """a call that waits for a thread is never run once it is cancelled, and coroutines go on meanwhile"""
     ran, gate = [], threading.Event()
@@ -68,6 +72,7 @@ async def threads_are_limited(scene):
     same(ran, [b"first", b"last"])
 
 
+@case
 async def concurrency(scene):
     """a service, a method, a group and a typed server each run as many calls as they declare, also above `threads`; descriptions do not wait"""
     import kv
@@ -103,6 +108,7 @@ async def concurrency(scene):
         await calls
 
 
+@case
 async def handler_is_cancelled(scene):
     """a cancelled call cancels the calls derived from it, whose tasks and threads learn of that"""
     async with rpcnet.AsyncClient() as client:
@@ -146,6 +152,7 @@ def _is_gone(pid):
         return True
 
 
+@case
 def handler_is_killed(scene):
     """the caller of a killed process gets UNAVAILABLE, the other serves on, and a new one starts"""
     def both_serve():
@@ -166,6 +173,7 @@ def handler_is_killed(scene):
         until(lambda: all(map(_is_gone, last)), PATIENCE_S, "the children end with their parent")
 
 
+@case
 def draining(scene):
     """a signal lets the calls of several processes finish; calls that take too long give status 1"""
     for name, processes, drain, number, status in ("two", 2, 100, signal.SIGINT, 0), ("late", 1, 0.05, signal.SIGTERM, 1):
@@ -208,6 +216,7 @@ def _is_unserved(client, method):
         return not error.may_have_run
 
 
+@case
 async def starting(scene):
     """a service names what keeps it from starting, waits for a node if asked, and returns after the node's restart"""
     with script(scene, "no_node", 'rpcnet.Service(socket="/nonexistent").run(3)') as program:
@@ -245,6 +254,7 @@ async def starting(scene):
             same(once_served(client, "here"), b"yes")
 
 
+@case
 def node_dies_in_a_drain(scene):
     """a handler in a thread may still clean up"""
     with rpcnet.Client("localhost:8071") as client, dev_node(scene.work, "--listen", "8071") as node, script(scene, "bereft", """
@@ -267,6 +277,7 @@ def node_dies_in_a_drain(scene):
         same((program.wait(), "cleaned up" in program.log()), (0, True))
 
 
+@long_case
 def example_of_jobs(scene):
     """the two programs of examples/jobs work together"""
     with Program(scene.work / "worker.log", sys.executable, ROOT / "examples/jobs/worker.py"):
@@ -274,6 +285,7 @@ def example_of_jobs(scene):
         same(run(sys.executable, ROOT / "examples/jobs/submit.py", "localhost:8080").count("'result': 9"), 6)
 
 
+@case
 def memory(scene):
     """the memory of client and service stays flat, over results, errors, streams and typed calls"""
     import kv
