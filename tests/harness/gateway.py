@@ -20,7 +20,8 @@ class Gateway:
         world.nodes.append(self)
 
     def launch(self):
-        with open(self.log_path, "wb") as log:
+        with open(self.log_path, "ab") as log:
+            self.log_start = log.tell()
             self.process = self.place.popen(*self.command, stdout=log, stderr=log)
 
     def wait_ready(self):
@@ -36,7 +37,9 @@ class Gateway:
         return self
 
     def log(self):
+        """Since the last start."""
         with open(self.log_path, encoding="utf-8", errors="replace") as f:
+            f.seek(self.log_start)
             return f.read()
 
     def metrics(self):

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""usage: tests/system/attach.py [--long] [CASE...]
+"""usage: tests/system/attach.py [--long] [--sanitized] [CASE...]
 
 Servers of grpcio, and one that breaks the rules, run behind rpcnet-attach on workers with two lcores. grpcio calls them through
 a gateway. behaviours.py --services attach and grpc_interop.py test the ordinary calls.
 
-  --long  streams 1 GB in each direction, waits for the default --silence-timeout, and compares processor times
+  --long       streams 1 GB in each direction, waits for the default --silence-timeout, and compares processor times
+  --sanitized  for RPCNET_BUILD=build/debug: a report of ASan or UBSan in any process fails the case
 
 example: tests/system/attach.py killed garbage
 """
@@ -23,16 +24,18 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 sys.dont_write_bytecode = True
-sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "jobs"), str(HERE / "attached")]
+sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "attached")]
 from entry import enter  # noqa: E402
 
 enter()
 os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"  # its handlers for forks race with the programs that the cases start
-from cases import choose, note  # noqa: E402
+from cases import case, long_case, main, note  # noqa: E402
 from nodes import LONG, PATIENCE_S, check, run, until  # noqa: E402
 from rogue import GOOD, HEAD, Rogue, envelope, goaway  # noqa: E402
-from setting import ATTACH, ATTACHED, fails, run_cases, same  # noqa: E402
+from sanitizers import SANITIZED, no_report, reports, with_option  # noqa: E402
+from setting import ATTACH, ATTACHED, cluster, fails, s, same  # noqa: E402
 
+__all__ = ["cluster", "no_report", "reports", "s"]  # the fixtures
 ALL = ["Again", "Chat", "Download", "Job", "Look", "Upload"]
 PIECE = bytes(250_000)
 
@@ -41,6 +44,7 @@ def echo(request):
     request.respond(request.body)
 
 
+@case
 def command_line(s):
     """a wrong option is named, with its fault"""
     (s.directory / "text").write_text('syntax = "proto3";')
@@ -56,6 +60,7 @@ def command_line(s):
         check(program.wait() == 2 and text in program.log(), f"no {text!r} in: {program.log()}")
 
 
+@case
 def without_reflection(s):
     """a descriptor set stands in for reflection, and without one the program says what it needs"""
     server = s.server("a", "unix-abstract:work", reflection=None, health=False)
@@ -71,6 +76,7 @@ def without_reflection(s):
     relay.awaits("--idempotent typo matches no method")
 
 
+@case
 def context(s):
     """the server gets metadata, trace and the true caller, its headers come at once, and JSON is refused"""
     import rpcnet
@@ -92,6 +98,30 @@ def context(s):
     check("not JSON" in said and said.endswith("415"), said)
 
 
+@case
+def cancelled(s):
+    """a caller that cancels, or whose time runs out, ends its call in the server, and the slot serves the next call"""
+    server = s.server("a")
+    s.attach(server.address, "--concurrency=1")
+    for way in "direct", "director":
+        s.reach(way)
+        job = s.call("Job", way.encode(), way)
+        server.awaits(f"began {way}\n")
+        job.cancel()
+        server.awaits(f"ended {way}\n")
+        download = s.stream("Download", [b"1000000"], way)
+        same((next(download), download.cancel()), (PIECE, True))
+        requests = queue.Queue()
+        chat = s.stream("Chat", iter(requests.get, None), way)
+        requests.put(b"open")
+        same((next(chat), chat.cancel()), (b"open", True))
+        requests.put(None)
+        fails(s.call("Job", b"late", way, timeout=0.2), "DEADLINE_EXCEEDED", "")
+        fails(s.stream("Download", [b"no number"], way), "UNKNOWN", "invalid literal")
+        same(s.call("Job", way=way).result(), b"a")
+
+
+@case
 def redeployed(s):
     """a server that stops finishes its calls, the waiting ones run on its successor, and the methods are learnt again"""
     old = s.server("old", reflection="v1alpha", without="Look")
@@ -110,6 +140,7 @@ def redeployed(s):
     until(lambda: s.methods(relay) == ALL, PATIENCE_S, "the new method is served")
 
 
+@case
 def health(s):
     """a server gets calls only while it is SERVING, and keeps those that it has"""
     s.touch("a.sick")
@@ -153,11 +184,13 @@ def lose_server(s, number, text, *options):
     return first, relay
 
 
+@case
 def killed(s):
     """the call of a killed server names that cause, and an idempotent one and those that had not run go to another worker"""
     lose_server(s, signal.SIGKILL, "it closed the connection")
 
 
+@case
 def hangs(s):
     """the same for a server that hangs, which is attached again when it wakes"""
     server, relay = lose_server(s, signal.SIGSTOP, "it hangs", *([] if LONG else ["--silence-timeout=10s"]))
@@ -167,6 +200,7 @@ def hangs(s):
     relay.awaits(ATTACHED, before + 1)
 
 
+@long_case
 def quiet(s):
     """a server whose only thread is busy loses no call, even if it allows no PINGs"""
     server = s.server("a", threads=1, options={"grpc.http2.max_ping_strikes": 1})
@@ -178,6 +212,7 @@ def quiet(s):
     same((call.result(), relay.log().count(ATTACHED)), (b"a", 1))
 
 
+@case
 def aged(s):
     """a server that limits the age of its connections loses no call"""
     named = ["--no-health", f"--unary={s.service}.Job", f"--stream={s.service}.Chat"]  # on a busy machine, reflection outlasts such a connection
@@ -190,6 +225,7 @@ def aged(s):
     same(slow.result(), b"a")
 
 
+@case
 def never_accepted(s):
     """a call behind a GOAWAY goes to the next connection, or else to a successor or another worker"""
     def stop(request):
@@ -215,6 +251,7 @@ def never_accepted(s):
     same(server.events["PingReceived"], 0)
 
 
+@case
 def few_streams(s):
     """open calls that use up the server's limit of streams hold up no other call"""
     server, _ = s.rogue(lambda request: request.body[5:] or echo(request), streams=1)
@@ -224,6 +261,7 @@ def few_streams(s):
     same((s.call("Job").result(), [call.done() for call in held]), (b"", [False, False]))
 
 
+@case
 def garbage(s):
     """each invalid response gives an error that names its fault, and the most similar valid ones pass"""
     good, zipped, text = envelope(b"good"), [*HEAD, ("grpc-encoding", "gzip")], [("grpc-status", "99"), ("grpc-message", "100% %C3%bc ")]
@@ -264,6 +302,7 @@ def garbage(s):
     s.launch(server.address, "--silence-timeout=1s").awaits("has not answered reflection")
 
 
+@case
 def long_headers(s):
     """an error with a header of any length keeps its status, and the connection stays"""
     server, _ = s.rogue(echo)
@@ -285,6 +324,7 @@ def long_headers(s):
     same((s.call("Job", b"well").result(), len(connections)), (b"well", 1))
 
 
+@case
 def flow(s):
     """a side that reads nothing holds the other back but no other call, and rpcnet-attach stays small"""
     def await_standstill(progress):
@@ -305,9 +345,10 @@ def flow(s):
     same(list(upload), [b"%d" % (count * len(PIECE))])
     peak_mb = int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{relay.process.pid}/status").read_text())[1]) * 1024 / 1e6
     note(f"{count * len(PIECE) // 10**6} MB in each direction, with at most {peak_mb:.1f} MB resident")
-    check(peak_mb < most_mb, f"{peak_mb} MB")
+    check(SANITIZED or peak_mb < most_mb, f"{peak_mb} MB")
 
 
+@long_case
 def cost(s):
     """a call takes no more processor time in rpcnet-attach than in the gateway"""
     def used_ns():
@@ -324,5 +365,5 @@ def cost(s):
         check(0 < ours <= gateway, "rpcnet-attach takes more")
 
 
-USUAL, SLOW = [command_line, without_reflection, context, redeployed, health, killed, hangs, aged, never_accepted, few_streams, garbage, long_headers, flow], [quiet, cost]
-sys.exit(run_cases(choose(USUAL + SLOW if LONG else USUAL, SLOW)))
+if __name__ == "__main__":
+    sys.exit(main(with_option(__doc__)))

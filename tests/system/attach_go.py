@@ -13,19 +13,22 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 sys.dont_write_bytecode = True
-sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "jobs"), str(HERE / "attached")]
+sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "attached")]
 from entry import enter  # noqa: E402
 
 enter(stage="--clients")
 os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
-from cases import note  # noqa: E402
+from cases import case, main, note  # noqa: E402
 from go_shop import build_with_shop  # noqa: E402
-from setting import ATTACHED, fails, run_cases, same  # noqa: E402
+from sanitizers import reports  # noqa: E402
+from setting import ATTACHED, cluster, fails, s, same  # noqa: E402
 
-SERVER, ADDRESS = build_with_shop(HERE / "attached/shop_server.go"), "localhost:50051"
+__all__ = ["cluster", "reports", "s"]  # the fixtures
+ADDRESS = "localhost:50051"
 TEA, JAM, RUM, OLD = (b"\x0a\x03" + name for name in (b"tea", b"jam", b"rum", b"old"))
 
 
+@case
 def grpc_go(s):
     """it works by reflection alone, and loses no call to a quiet handler, to the age of connections or to restarts under load"""
     def load():
@@ -35,7 +38,8 @@ def grpc_go(s):
             count += 2
         return count
 
-    s.service, server, is_over = "shop.v1.Shop", s.program(SERVER, ADDRESS), threading.Event()
+    program = build_with_shop(HERE / "attached/shop_server.go")
+    s.service, server, is_over = "shop.v1.Shop", s.program(program, ADDRESS), threading.Event()
     relay = s.attach(ADDRESS, "--concurrency", "2")
     same(s.methods(relay), ["GetItem", "ListItems", "ServerReflectionInfo", "ServerReflectionInfo"])
     s.reach("director", "GetItem")
@@ -48,11 +52,12 @@ def grpc_go(s):
                 server.process.terminate()
                 same(server.wait(), 0)
                 relay.awaits("detached", restart)
-                server = s.program(SERVER, ADDRESS)
+                server = s.program(program, ADDRESS)
                 same({s.call("GetItem", JAM, "director").result() for _ in range(10)}, {JAM})
         finally:
             is_over.set()
         note(f"{sum(one.result() for one in loads)} calls")
 
 
-sys.exit(run_cases([grpc_go]))
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

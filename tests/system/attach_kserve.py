@@ -9,7 +9,6 @@ example: tests/system/attach_kserve.py
 """
 import asyncio
 import collections
-import contextlib
 import importlib
 import os
 import random
@@ -17,32 +16,28 @@ import sys
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "jobs"), str(HERE / "model_server")]
-from cases import report  # noqa: E402
-from entry import enter  # noqa: E402
-from gateway import Gateway  # noqa: E402
-from nodes import BUILD, PATIENCE_S, World, check, until  # noqa: E402
-from python_site import Program, other_packages, use_package  # noqa: E402
+sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "model_server")]
+from cases import case, fixture, main  # noqa: E402
+from nodes import BUILD, PATIENCE_S, check, until  # noqa: E402
+from python_site import other_packages  # noqa: E402
+from two_workers import TwoWorkers  # noqa: E402
 
 SERVICE = "inference.GRPCInferenceService"
 CALLERS, CALLS_EACH = 8, 100  # each process of KServe answers at least this many
 
 
 class Worker:
-    def __init__(self, node, stack):
-        self.node, self.stack = node, stack
+    def __init__(self, node, cluster):
+        self.node, self.cluster = node, cluster
         self.start_server()
         self.start_attach()
 
-    def program(self, name, *command):
-        return self.stack.enter_context(Program(f"{self.node.directory}-{name}.log", *self.node.place.enter, *command))
-
     def start_server(self):
-        self.server = self.program("kserve", sys.executable, HERE / "model_server/digits.py")
+        self.server = self.cluster.serve(self.node, HERE / "model_server/digits.py")
 
     def start_attach(self):
-        self.attach = self.program("attach", "env", f"RPCNET_APP_SOCKET={self.node.directory}/run/app.sock", f"{BUILD}/attach/rpcnet-attach",
-                                   "--grpc", "localhost:8081", "--concurrency", 2, "--unary", f"{SERVICE}/ModelInfer", "--unary", f"{SERVICE}/ModelReady")
+        self.attach = self.cluster.serve(self.node, f"{BUILD}/attach/rpcnet-attach",
+                                         "--grpc", "localhost:8081", "--concurrency", 2, "--unary", f"{SERVICE}/ModelInfer", "--unary", f"{SERVICE}/ModelReady")
 
     def redeploy(self):
         """In the guide's order. On SIGTERM, KServe unloads its models before it has finished its calls."""
@@ -54,7 +49,25 @@ class Worker:
         self.start_attach()
 
 
-async def under_load(gateway, workers):
+@fixture(scope="module")
+def cluster(shared_world):
+    packages = other_packages(HERE / "model_server/requirements.txt")
+    sys.path.insert(0, str(packages))
+    os.environ.update(PYTHONPATH=str(packages), GRPC_ENABLE_FORK_SUPPORT="0")
+    with TwoWorkers(shared_world, {"allow": ["inference.*"]}) as made:
+        yield made
+
+
+@fixture
+def workers(cluster):
+    made = [Worker(node, cluster) for node in cluster.workers]
+    until(lambda: all("ModelInfer" in node.ctl("apps", "--json") for node in cluster.workers), 3 * PATIENCE_S, cluster.service_logs, 0.5)
+    cluster.await_routes(f"{SERVICE}.ModelInfer", cluster.workers)
+    return made
+
+
+@case
+async def both_workers_are_redeployed_under_load(cluster, workers):
     kserve, digits = importlib.import_module("kserve"), importlib.import_module("digits")
     wanted, answered, failures = digits.CLASSIFIER.predict(digits.IMAGES).tolist(), collections.Counter(), []
 
@@ -75,28 +88,14 @@ async def under_load(gateway, workers):
             except Exception as error:
                 failures.append(error)
 
-    async with kserve.InferenceGRPCClient(gateway.addr, channel_args=[("grpc.enable_retries", 0), ("grpc.enable_http_proxy", 0)]) as client:
+    async with kserve.InferenceGRPCClient(cluster.ways["director"].addr, channel_args=[("grpc.enable_retries", 0), ("grpc.enable_http_proxy", 0)]) as client:
         check(await client.is_model_ready("digits"), "the model is not ready")
         rolling = asyncio.ensure_future(asyncio.to_thread(roll))
         await asyncio.gather(rolling, *(caller(client, random.Random(seed)) for seed in range(CALLERS)))
     check(not failures, f"{len(failures)} calls failed: {failures[:1]}")
     check(len(answered) == 2 * len(workers), f"the calls by process: {answered}")
-    return f": {answered.total()} calls, none failed"
+    return f"{answered.total()} calls, none failed"
 
 
-def main():
-    enter()
-    packages = other_packages(HERE / "model_server/requirements.txt")
-    with World() as world, contextlib.ExitStack() as stack:
-        use_package(world.work)
-        sys.path.insert(0, str(packages))
-        os.environ.update(PYTHONPATH=str(packages), GRPC_ENABLE_FORK_SUPPORT="0")
-        cluster = importlib.import_module("rig").Cluster(world)
-        workers = [Worker(node, stack) for node in cluster.workers]
-        until(lambda: all("ModelInfer" in node.ctl("apps", "--json") for node in cluster.workers), 3 * PATIENCE_S, world.logs, 0.5)
-        until(lambda: len(cluster.director.ask("workers", f"{SERVICE}.ModelInfer")["workers"]) == 2, PATIENCE_S, "the director knows the model")
-        gateway = Gateway(world, world.places[-1], [cluster.director], allow=["inference.*"]).start()
-        return not report("both workers are redeployed under load", under_load, gateway, workers, more=str, logs=world.logs)
-
-
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""usage: tests/system/embeddings.py
+"""usage: tests/system/embeddings.py [CASE...]
 
 examples/embeddings/embed.py serves Xenova/all-MiniLM-L6-v2 in batches on two workers, behind a director
 and a gateway. Each node has two lcores. Every result must equal that of a local model which gets one text
@@ -8,8 +8,6 @@ at a time, also while services are redeployed and killed. The first run download
 example: tests/system/embeddings.py
 """
 import asyncio
-import contextlib
-import importlib
 import json
 import os
 import random
@@ -18,13 +16,11 @@ import sys
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "jobs")]
-from cases import report  # noqa: E402
+sys.path.insert(0, str(HERE.parent / "harness"))
+from cases import case, fixture, main  # noqa: E402
 from embedding_model import EXAMPLE, sentences, use_model  # noqa: E402
-from entry import enter  # noqa: E402
-from gateway import Gateway  # noqa: E402
-from nodes import PATIENCE_S, World, check, run, until  # noqa: E402
-from python_site import Program  # noqa: E402
+from nodes import PATIENCE_S, check, run, until  # noqa: E402
+from two_workers import TwoWorkers  # noqa: E402
 
 TEXTS = [*sentences(40, 1), "", "Ünïcödé 猫 🐈"]
 LONG_TEXT = "longer than the model takes " * 200
@@ -35,6 +31,22 @@ WATCHED = """import embed, os
 run = embed.model.run
 embed.model.run = lambda names, feed: os.write(1, b"batch %d %d\\n" % (os.getpid(), len(feed["input_ids"]))) and run(names, feed)
 embed.service.run(processes=2)"""
+
+
+@fixture(scope="module")
+def cluster(shared_world):
+    use_model(shared_world.work)
+    with TwoWorkers(shared_world) as made:
+        made.serve(made.workers[0], EXAMPLE)
+        made.serve(made.workers[1], sys.executable, "-B", "-c", WATCHED)
+        until(lambda: all('"embed"' in node.ctl("apps", "--json") for node in made.workers), 3 * PATIENCE_S, made.service_logs, 0.5)
+        made.await_routes("embed", made.workers)
+        yield made
+
+
+@fixture(scope="module")
+def wanted(cluster):
+    return dict(local_embeddings())
 
 
 def local_embeddings():
@@ -58,22 +70,24 @@ def difference(got, wanted):
     return most
 
 
-def with_curl(gateway, wanted):
+@case
+def curl_gets_the_local_results(cluster, wanted):
     def post(value):
-        return json.loads(run("curl", "-sS", "--noproxy", "*", "--json", json.dumps(value), f"{gateway.addr}/embed"))
+        return json.loads(run("curl", "-sS", "--noproxy", "*", "--json", json.dumps(value), f"{cluster.ways['director'].addr}/embed"))
 
     check(post(["no", "text"])["code"] == "invalid_argument", "an array was taken for a text")
-    return f": they differ by at most {max(difference(post(text), wanted[text]) for text in (*TEXTS[-3:], LONG_TEXT)):.1e}"
+    return f"they differ by at most {max(difference(post(text), wanted[text]) for text in (*TEXTS[-3:], LONG_TEXT)):.1e}"
 
 
 def batches_of(service):
     return [tuple(map(int, line.split()[1:])) for line in service.log().splitlines() if line.startswith("batch ")]
 
 
-async def under_load(cluster, services, serve, wanted):
+@case
+async def a_redeployment_and_a_kill_fail_no_call(cluster, wanted):
     import rpcnet
 
-    differences = []
+    differences, services = [], [cluster.services[node][0] for node in cluster.workers]
 
     async def burst(disturb):
         texts = random.Random(len(differences)).choices(TEXTS, k=CLIENTS * CALLS_EACH)
@@ -87,7 +101,7 @@ async def under_load(cluster, services, serve, wanted):
 
     def redeploy():
         services[0].process.terminate()
-        services.append(serve(cluster.workers[0], EXAMPLE))
+        cluster.serve(cluster.workers[0], EXAMPLE)
 
     clients = [rpcnet.AsyncClient(cluster.director.addr, ca=f"{cluster.world.certs}/node.crt", server_name="localhost", timeout=5 * PATIENCE_S) for _ in range(CLIENTS)]
     await burst(redeploy)
@@ -95,24 +109,8 @@ async def under_load(cluster, services, serve, wanted):
     pids, sizes = zip(*batches_of(services[1]), strict=True)
     check(len(set(pids)) == 2 and 1 < max(sizes) <= 32, f"the processes and their batches: {batches_of(services[1])}")
     await burst(lambda: os.kill(pids[0], signal.SIGKILL))
-    return f": {len(differences)} results differ by at most {max(differences):.1e}, in batches of up to {max(sizes)}"
+    return f"{len(differences)} results differ by at most {max(differences):.1e}, in batches of up to {max(sizes)}"
 
 
-def main():
-    enter()
-    with World() as world, contextlib.ExitStack() as stack:
-        def serve(node, *script):
-            return stack.enter_context(Program(f"{node.directory}-embed.log", "env", f"RPCNET_APP_SOCKET={node.directory}/run/app.sock", sys.executable, "-B", *script))
-
-        use_model(world.work)
-        cluster = importlib.import_module("rig").Cluster(world)
-        services = [serve(cluster.workers[0], EXAMPLE), serve(cluster.workers[1], "-c", WATCHED)]
-        wanted = dict(local_embeddings())
-        until(lambda: all('"embed"' in node.ctl("apps", "--json") for node in cluster.workers), 3 * PATIENCE_S, lambda: [one.log() for one in services], 0.5)
-        until(lambda: len(cluster.director.ask("workers", "embed")["workers"]) == 2, PATIENCE_S, "the director knows the model")
-        gateway = Gateway(world, world.places[-1], [cluster.director]).start()
-        return not all([report("curl gets the local results", with_curl, gateway, wanted, more=str, logs=world.logs),
-                        report("a redeployment and a kill fail no call", under_load, cluster, services, serve, wanted, more=str, logs=world.logs)])
-
-
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""usage: tests/system/gateway.py [--long] [CASE...]
+"""usage: tests/system/gateway.py [--long] [--sanitized] [CASE...]
 
 grpcio, curl and Python's HTTP client call a Python service through rpcnet-gateway and a director: the mapping, the
 callers, the guards, reloads and drains.
+--sanitized is for RPCNET_BUILD=build/debug: a report of ASan or UBSan in any process fails the case.
 
 example: tests/system/gateway.py replaced_under_load
 """
@@ -26,13 +27,14 @@ from entry import enter  # noqa: E402
 
 enter()
 import grpc  # noqa: E402
-import http_cases  # noqa: E402
+from cases import case, main  # noqa: E402
+from http_cases import *  # noqa: E402, F403
 from nodes import BUILD, LONG, PATIENCE_S, check, run, until  # noqa: E402
 from python_site import Program, dev_node  # noqa: E402
-from scene import Frames, channel, connect, envelope, failure, is_closed, messages, order, post, run_cases, same  # noqa: E402
+from sanitizers import no_report, reports, with_option  # noqa: E402
+from scene import Frames, channel, connect, envelope, failure, is_closed, messages, order, post, same, scene  # noqa: E402
 
-CASES = [*http_cases.CASES]
-case = CASES.append
+__all__ = ["no_report", "reports", "scene"]  # the fixtures
 Code = grpc.StatusCode
 TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 STREAM = {"Content-Type": "application/connect+json"}
@@ -288,7 +290,7 @@ def a_new_gateway_waits_for_a_service_that_is_away(scene):
             finally:
                 if stops_node:
                     scene.worker.start()
-                scene.service = scene.serve()
+                scene.renew_service()
             same((list(items), json.loads(typed.result()[2])), ([b"\0"] * 2, {"key": "away", "value": "1", "version": 1}))
 
 
@@ -349,7 +351,7 @@ def replaced_under_load(scene):
 
     def go_on():
         count = len(answers)
-        until(lambda: errors or answers[count:].count(f"service{scene.services}".encode()) > 100, PATIENCE_S, "calls go on")
+        until(lambda: errors or answers[count:].count(scene.service_name.encode()) > 100, PATIENCE_S, "calls go on")
 
     gateway = scene.another("--drain-timeout", "1h", tls=True)
     threads = [threading.Thread(target=load, args=[i % 2]) for i in range(8)]
@@ -362,7 +364,7 @@ def replaced_under_load(scene):
             same(old.stop(), 0)
             scene.service.process.terminate()
             same(scene.service.wait(), 0)
-            scene.service = scene.serve()
+            scene.renew_service()
         go_on()
     finally:
         stop.set()
@@ -419,12 +421,13 @@ def a_wrong_start_names_its_cause(scene):
 
 
 @case
-def the_manual_works(scene):
+def the_manual_works(scene, monkeypatch):
     """The blocks of the page start rpcnet-gateway, and call it with curl."""
     blocks = re.findall(r"```sh run by tests/system/gateway.py\n(.*?)```", Path("docs/guide/gateway.md").read_text(encoding="utf-8"), re.DOTALL)
     start, *calls = "".join(blocks).splitlines()
     for name in "XDG_RUNTIME_DIR", "XDG_STATE_HOME":
-        os.environ[name] = scene.world.work
+        monkeypatch.setenv(name, scene.world.work)
+    monkeypatch.delenv("RPCNET_CA")
     env = {**os.environ, "PATH": f"{Path(BUILD, 'gateway').resolve()}:{os.environ['PATH']}", "no_proxy": "*"}
     with dev_node(scene.world.work), Program(f"{scene.world.work}/manual.log", "bash", "-c", f"exec {start.removesuffix('&')}", env=env) as gateway, \
             Program(f"{scene.world.work}/kv.log", sys.executable, "-B", "-m", "kv_server"):
@@ -434,4 +437,5 @@ def the_manual_works(scene):
         same([run("bash", "-c", f"{line} -s", env=env) for line in calls], ["olleh", entry, f'data: {{"Ok":{entry}}}\n\nevent: end\ndata: {{}}\n\n'])
 
 
-sys.exit(run_cases([CASES]))
+if __name__ == "__main__":
+    sys.exit(main(with_option(__doc__)))

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""usage: tests/system/gateway_calls.py [--long] [CASE...]
+"""usage: tests/system/gateway_calls.py [--long] [--sanitized] [CASE...]
 
 What rpcnet-gateway adds to a call: JSON for services in several versions, server-sent events, and the cluster's health.
 With --long, twenty workers get 10,000 calls during a rolling change.
+--sanitized is for RPCNET_BUILD=build/debug: a report of ASan or UBSan in any process fails the case.
 
 example: tests/system/gateway_calls.py two_versions_on_one_node
 """
@@ -20,12 +21,13 @@ from entry import enter  # noqa: E402
 
 enter()
 import grpc  # noqa: E402
+from cases import case, main  # noqa: E402
 from nodes import BUILD, LONG, PATIENCE_S, check, run, until  # noqa: E402
 from python_site import Program, generate_python  # noqa: E402
-from scene import PATIENT, channel, envelope, failure, messages, order, post, run_cases, same  # noqa: E402
+from sanitizers import no_report, reports, with_option  # noqa: E402
+from scene import channel, envelope, failure, messages, order, post, same, scene  # noqa: E402
 
-CASES = []
-case = CASES.append
+__all__ = ["no_report", "reports", "scene"]  # the fixtures
 EVENTS = {"Accept": "text/event-stream"}
 CHECK, WATCH = "/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch"
 SERVING, NOT_SERVING, SERVICE_UNKNOWN = b"\x08\x01", b"\x08\x02", b"\x08\x03"
@@ -165,9 +167,7 @@ def two_versions_on_one_node(scene):
 
 
 def add_worker(scene, name, **sections):
-    ca = f"{scene.world.certs}/node.crt"
-    node = scene.world.add(name, **PATIENT, tls={"ca": ca}, **sections)
-    node.configure(cluster={"seeds": [scene.director.addr], "tags": {"role": "worker"}, "ca": ca})
+    node = scene.add_worker(name=name, **sections)
     node.start()
     return node
 
@@ -303,10 +303,11 @@ def health_is_that_of_all_workers(scene):
         scene.service.process.kill()
         same(next(whole), NOT_SERVING)
         until(lambda: post(gateway, CHECK, order(service="t.T"))[2] == b'{"status":"NOT_SERVING"}', PATIENCE_S, "the service is away")
-        scene.service = scene.serve()
+        scene.renew_service()
         same(next(whole), SERVING)
         gateway.process.terminate()
         same((list(whole)[-1], gateway.process.wait(PATIENCE_S)), (NOT_SERVING, 0))
 
 
-sys.exit(run_cases([CASES]))
+if __name__ == "__main__":
+    sys.exit(main(with_option(__doc__)))

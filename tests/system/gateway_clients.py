@@ -25,7 +25,7 @@ HERE = Path(__file__).resolve().parent
 sys.dont_write_bytecode = True
 sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "gateways")]
 from entry import ROOT, enter  # noqa: E402
-from nodes import PATIENCE_S, World, check, run, until  # noqa: E402
+from nodes import PATIENCE_S, check, run, until  # noqa: E402
 
 PACKAGES = ["grpcurl=1.9.3", "buf=1.66.0"]
 TOOLS = ROOT / "build/clients/tools"
@@ -36,13 +36,13 @@ def has_tools():
     return STAMP.exists() and STAMP.read_text(encoding="utf-8").split() == PACKAGES
 
 
-if not has_tools() and shutil.which("micromamba") and not {"-h", "--help"} & set(sys.argv):
+if __name__ == "__main__" and not has_tools() and shutil.which("micromamba") and not {"-h", "--help"} & set(sys.argv):
     shutil.rmtree(TOOLS, ignore_errors=True)
     run("micromamba", "create", "--yes", "--prefix", TOOLS, "--override-channels", "--channel", "conda-forge", "--no-deps", *PACKAGES)
     STAMP.write_text("\n".join(PACKAGES), encoding="utf-8")
 enter(stage="--clients")
 from browser import Browser  # noqa: E402
-from cases import choose, report  # noqa: E402
+from cases import Skipped, case, fixture, main  # noqa: E402
 from go_shop import build_with_shop  # noqa: E402
 from python_site import Program, other_packages  # noqa: E402
 from scene import Scene, envelope, messages, order, post, same  # noqa: E402
@@ -69,6 +69,20 @@ class Shop(Scene):
                   PATIENCE_S, "the gateway reaches the shop")
 
 
+@fixture(scope="module")
+def scene(shared_world):
+    with Shop(shared_world, other_packages(HERE / "servicers/requirements.txt")) as made:
+        os.environ.update(no_proxy="*", NO_PROXY="*")
+        yield made
+
+
+@fixture(scope="module")
+def tools(shared_world):
+    if not has_tools():
+        raise Skipped("micromamba is missing, which installs grpcurl and buf")
+    os.environ.update(PATH=f"{TOOLS}/bin:{os.environ['PATH']}", BUF_CACHE_DIR=f"{shared_world.work}/buf")
+
+
 def asking_for(name):
     """A GetItemRequest."""
     return bytes([10, len(name)]) + name.encode()
@@ -86,7 +100,8 @@ def objects(printed):
     return [json.loads(text) for text in re.findall(rb"\{.*?\}", printed, re.DOTALL)]
 
 
-def grpcurl(scene):
+@case
+def grpcurl(tools, scene):
     """it lists, describes and calls by reflection alone"""
     for gateway, options in (scene.plain, ["-plaintext"]), (scene.secure, ["-cacert", scene.secure.ca, "-authority", "localhost"]):
         command = ["grpcurl", *options]
@@ -99,7 +114,8 @@ def grpcurl(scene):
         check("Code: NotFound" in said and "we have no crème" in said, said)
 
 
-def buf_curl(scene):
+@case
+def buf_curl(tools, scene):
     """it speaks Connect and gRPC, with reflection or with the definition"""
     plain, secure = f"http://{scene.plain.addr}", f"https://{scene.secure.addr}"
     tls = ["--cacert", scene.secure.ca, "--servername", "localhost"]
@@ -112,7 +128,8 @@ def buf_curl(scene):
         same(objects(output(*command, "-d", '{"name": "crème"}', f"{url}/shop.v1.Shop/GetItem", status=8 * 5)), [{"code": "not_found", "message": "we have no crème"}])
 
 
-def the_manual_works(scene):
+@case
+def the_manual_works(tools, scene):
     """its lines of grpcurl and buf curl print what they ask for"""
     blocks = re.findall(r"```sh run by tests/system/gateway_clients.py\n(.*?)```", Path("docs/guide/gateway.md").read_text(encoding="utf-8"), re.DOTALL)
     listed, *called = (output("bash", "-c", line) for line in "".join(blocks).splitlines())
@@ -120,6 +137,7 @@ def the_manual_works(scene):
     same([objects(printed) for printed in called], [ITEMS[:1], ITEMS, ITEMS])
 
 
+@case
 def grpc_go(scene):
     """a generated client gets a result, an error and a stream"""
     same(output(build_with_shop(HERE / "gateways/shop_client.go"), scene.secure.addr, scene.secure.ca).decode().splitlines(),
@@ -130,6 +148,7 @@ def entries(prefix):
     return [{"key": f"{prefix}/{number}", "value": "é" * 10**number, "version": 1} for number in range(5)]
 
 
+@case
 def curl(scene):
     """it sends and gets JSON, and reads a stream if the envelope is made for it"""
     plain, secure = f"http://{scene.plain.addr}", f"https://localhost:{scene.secure.port}"
@@ -163,6 +182,7 @@ def page_of(origin):
             server.shutdown()
 
 
+@case
 def fetch_of_an_allowed_origin(scene):
     """a page gets results, an error and a stream"""
     url, stored = f"http://{scene.plain.addr}", entries("page")
@@ -176,6 +196,7 @@ def fetch_of_an_allowed_origin(scene):
         check("asked for cake" in scene.shop.log(), "the handler has not noted the call")
 
 
+@case
 def fetch_of_events(scene):
     """a page reads server-sent events as they are made"""
     talker = Program(f"{scene.world.work}/talker.log", sys.executable, "-B", HERE / "gateways/talker.py", f"{scene.worker.directory}/run/app.sock")
@@ -184,6 +205,7 @@ def fetch_of_events(scene):
         same(page("events", f"http://{scene.plain.addr}", "é", ["two\n\nlines", "end"]), ["data: é", "data: two\ndata: \ndata: lines", "event: end\ndata: {}"])
 
 
+@case
 def fetch_of_another_origin(scene):
     """a page reaches no handler, with or without a preflight"""
     def refused():
@@ -203,18 +225,5 @@ def fetch_of_another_origin(scene):
     same(re.findall("asked for (loot.*|the last)", scene.shop.log()), ["the last"], "what the handler has got")
 
 
-def main():
-    need_tools = [grpcurl, buf_curl, the_manual_works]
-    chosen, passed = choose([*need_tools, grpc_go, curl, fetch_of_an_allowed_origin, fetch_of_events, fetch_of_another_origin]), []
-    packages = other_packages(HERE / "servicers/requirements.txt")
-    with World() as world, Shop(world, packages) as scene:
-        os.environ.update(PATH=f"{TOOLS}/bin:{os.environ['PATH']}", BUF_CACHE_DIR=f"{world.work}/buf", no_proxy="*", NO_PROXY="*")
-        for one in chosen:
-            if one in need_tools and not has_tools():
-                print(f"skip {one.__name__}: micromamba is missing, which installs grpcurl and buf", flush=True)
-            else:
-                passed.append(report(one.__name__, one, scene, more=f": {one.__doc__}", logs=world.logs))
-    return not all(passed)
-
-
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

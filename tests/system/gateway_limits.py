@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
-"""usage: tests/system/gateway_limits.py [--long] [CASE...]
+"""usage: tests/system/gateway_limits.py [--long] [--sanitized] [CASE...]
 
 Each limit of rpcnet-gateway refuses the client that exceeds it, and is counted. Meanwhile another client is served, and
 the process stays below twice its --memory. --long adds the cases that wait, and opens 10,000 idle connections in place of 500.
+--sanitized is for RPCNET_BUILD=build/debug: a report of ASan or UBSan in any process fails the case. The bounds on
+resident memory do not hold there.
 
 example: tests/system/gateway_limits.py unread_streams
 """
@@ -24,13 +26,14 @@ from entry import enter  # noqa: E402
 enter()
 import grpc  # noqa: E402
 import h2.events  # noqa: E402
+from cases import case, long_case, main  # noqa: E402
 from nodes import LONG, PATIENCE_S, TIMED, check, timely, until  # noqa: E402
 from python_site import Program  # noqa: E402
-from scene import Frames, channel, connect, envelope, failure, is_closed, messages, order, post, resident_bytes, run_cases, same  # noqa: E402
+from sanitizers import SANITIZED, no_report, reports, with_option  # noqa: E402
+from scene import Frames, channel, connect, envelope, failure, is_closed, messages, order, post, resident_bytes, same, scene  # noqa: E402
 from wiring import inside  # noqa: E402
 
-CASES, LONG_CASES = [], []
-case = CASES.append
+__all__ = ["no_report", "reports", "scene"]  # the fixtures
 MEMORY = 64 << 20
 MOST = 4 << 20
 EXHAUSTED = grpc.StatusCode.RESOURCE_EXHAUSTED
@@ -66,7 +69,7 @@ def capped(scene, *options, limits):
         counted = {name.split('"')[1]: value for name, value in gateway.metrics().items() if name.startswith("limit_total") and value}
         peak = resident_bytes(gateway, "VmHWM")
         print(f"# {counted}, {peak >> 20} MiB at most")
-        check(set(limits) <= set(counted) and peak < 2 * MEMORY, f"{counted}, {peak} bytes")
+        check(set(limits) <= set(counted) and (SANITIZED or peak < 2 * MEMORY), f"{counted}, {peak} bytes")
         until(lambda: gateway.metrics()["open_calls"] == 0, PATIENCE_S, "all calls have ended")
 
 
@@ -357,7 +360,7 @@ def idle_connections(scene):
         open_some(count)
         each = (resident_bytes(gateway) - before) / count
         print(f"# {count} idle connections with TLS take {each / 1000:.1f} KB each")
-        check(each <= 64_000 and gateway.metrics()["connections"] > count, each)
+        check((SANITIZED or each <= 64_000) and gateway.metrics()["connections"] > count, each)
 
 
 MANY_METHODS = """
@@ -369,7 +372,7 @@ service.run()
 """
 
 
-@LONG_CASES.append
+@long_case
 def many_methods(scene):
     with scene.own("--threads", "1", servers=[scene.worker]) as gateway:
         for number in range(34):
@@ -382,7 +385,7 @@ def many_methods(scene):
         same((gateway.limited("methods"), post(gateway, "/t.T/Answer", order())[0]), (1, 200))
 
 
-@LONG_CASES.append
+@long_case
 def stalled_calls_give_way(scene):
     with capped(scene, limits=["held", "memory"]) as gateway, contextlib.ExitStack() as stack:
         for _ in range(16):
@@ -393,7 +396,7 @@ def stalled_calls_give_way(scene):
         same(len(post(gateway, "/t.T/Answer", order(bytes=MOST))[2]), MOST)
 
 
-@LONG_CASES.append
+@long_case
 def a_batch_of_any_length_waits(scene):
     """Its calls last, so the connection is offered more and more streams."""
     with scene.own("--threads", "1") as gateway, channel(gateway) as ch:
@@ -403,7 +406,7 @@ def a_batch_of_any_length_waits(scene):
         same({call.details() or "" for call in calls}, {""})
 
 
-@LONG_CASES.append
+@long_case
 def answers_that_nobody_reads(scene):
     with capped(scene, "--read-timeout", "2s", limits=["read_time"]) as gateway, Frames(gateway) as client, connect(gateway) as sock:
         body = order(bytes=MOST)
@@ -412,7 +415,7 @@ def answers_that_nobody_reads(scene):
         until(lambda: gateway.limited("read_time") == 2, 30, "the connection that is not read is closed", 0.5)
 
 
-@LONG_CASES.append
+@long_case
 def paused_readers_outlast_a_dead_client(scene):
     """They also outlast the start of a drain."""
     far = scene.world.place()
@@ -436,7 +439,7 @@ def paused_readers_outlast_a_dead_client(scene):
         gateway.process.wait(PATIENCE_S)
 
 
-@LONG_CASES.append
+@long_case
 def a_server_that_is_gone(scene):
     node = scene.world.add("gone")
     node.start()
@@ -451,4 +454,5 @@ def a_server_that_is_gone(scene):
         until(lambda: post(gateway, "/reverse", b"ab")[0] == 200, 30, "calls succeed again")
 
 
-sys.exit(run_cases([CASES + LONG_CASES] if LONG else [CASES, LONG_CASES]))
+if __name__ == "__main__":
+    sys.exit(main(with_option(__doc__)))

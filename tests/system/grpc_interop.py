@@ -1,16 +1,11 @@
 #!/usr/bin/env python3
-"""usage: tests/system/grpc_interop.py [--attach] [CASE...]
-
-gRPC's own interop client runs its 14 cases that need no cloud credentials. It calls gRPC's own Python servicer, which
+"""gRPC's own interop client runs its 14 cases that need no cloud credentials. It calls gRPC's own Python servicer, which
 runs behind a node, through rpcnet-gateway with TLS: directly, and through a director. Both are in Debian's source
 package grpc, which the first run downloads to build/grpc-interop.
 
-  --attach  gRPC's own interop server runs unchanged, behind rpcnet-attach
-
-example: tests/system/grpc_interop.py ping_pong
+example: tests/system/grpc_interop.py '*ping_pong*'
 """
 import contextlib
-import faulthandler
 import hashlib
 import importlib
 import os
@@ -21,12 +16,12 @@ from pathlib import Path
 from unittest import mock
 
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "jobs")]
-from cases import report  # noqa: E402
-from entry import ROOT, enter  # noqa: E402
-from gateway import Gateway  # noqa: E402
-from nodes import BUILD, PATIENCE_S, World, check, run, until  # noqa: E402
+sys.path.insert(0, str(HERE.parent / "harness"))
+from cases import case, command_line, each, fixture, main  # noqa: E402
+from entry import ROOT  # noqa: E402
+from nodes import BUILD, PATIENCE_S, check, run, until  # noqa: E402
 from python_site import Program, use_package  # noqa: E402
+from two_workers import TwoWorkers  # noqa: E402
 
 SOURCE = "pool/main/g/grpc/grpc_1.51.1.orig.tar.gz"
 SHA256 = "b55696fb249669744de3e71acc54a9382bea0dce7cd5ba379b356b12b82d4229"
@@ -74,19 +69,6 @@ def unpack(work):
     return [str(work), f"{work}/{PROGRAMS}"]
 
 
-def official_client():
-    """It imports Google's library for credentials, which only its other four cases use."""
-    importlib.import_module("google").auth = sys.modules["google.auth"] = sys.modules["google.auth.transport"] = mock.NonCallableMock()
-    client = importlib.import_module("tests.interop.client")
-
-    def run_case(gateway, case):
-        with mock.patch("sys.argv", ["client", f"--server_host={gateway.host}", f"--server_port={gateway.port}", "--use_tls=true", "--server_host_override=localhost",
-                                     f"--test_case={case}"]):
-            client.test_interoperability()
-
-    return run_case
-
-
 @contextlib.contextmanager
 def servicer(work):
     with Program(f"{work}/servicer.log", sys.executable, "-B", "-c", SERVER, cwd=work) as program:
@@ -103,28 +85,41 @@ def official_server(work):
         yield
 
 
-def main():
-    if not {"-h", "--help"} & set(sys.argv):
-        download()  # outside the environment, whose apt may know no mirror
-    enter()
-    chosen = [word for word in sys.argv[1:] if word != "--attach"] or CASES
-    if not set(chosen) <= set(CASES):
-        sys.exit(f"the cases are {', '.join(CASES)}")
-    with World() as world:
-        site, theirs = use_package(world.work), unpack(Path(world.work, "source"))
-        sys.path[:0] = theirs
-        cluster = importlib.import_module("rig").Cluster(world)
-        worker, here = cluster.workers[0], world.places[-1]
-        os.environ.update(PYTHONPATH=":".join([str(site), *theirs]), RPCNET_APP_SOCKET=f"{worker.directory}/run/app.sock",
-                          GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=f"{world.certs}/node.crt", no_grpc_proxy=here.ip4)
-        with (official_server if "--attach" in sys.argv else servicer)(world.work):
-            with importlib.import_module("rpcnet").Client(cluster.director.addr, ca=f"{world.certs}/node.crt", server_name="localhost", timeout=PATIENCE_S) as client:
-                until(lambda: all(b"TestService.UnimplementedCall" in client.call("rpcnet.describe") for _ in range(4)), PATIENCE_S, "the director knows the methods")
-            gateways = {way: Gateway(world, here, [node], tls=True, port=port, allow=["grpc.testing.*"], name=way).start()
-                        for way, node, port in (("directly", worker, 9090), ("director", cluster.director, 9092))}
-            run_case = official_client()
-            faulthandler.dump_traceback_later(5 * PATIENCE_S, exit=True)  # the client's calls have no deadline
-            return not all([report(f"{way}.{case}", run_case, gateway, case, logs=world.logs) for way, gateway in gateways.items() for case in chosen])
+@fixture(scope="module")
+def cluster(shared_world):
+    download()
+    work = shared_world.work
+    site, theirs = use_package(work), unpack(Path(work, "source"))
+    sys.path[:0] = theirs
+    with TwoWorkers(shared_world, {"tls": True, "allow": ["grpc.testing.*"]}) as made:
+        os.environ.update(PYTHONPATH=":".join([str(site), *theirs]), RPCNET_APP_SOCKET=f"{made.workers[0].directory}/run/app.sock",
+                          GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=made.ca, no_grpc_proxy=made.place.ip4)
+        made.enter_context((official_server if "--attach" in sys.argv else servicer)(work))
+        with importlib.import_module("rpcnet").Client(made.addr, ca=made.ca, server_name="localhost", timeout=PATIENCE_S) as client:
+            until(lambda: all(b"TestService.UnimplementedCall" in client.call("rpcnet.describe") for _ in range(4)), PATIENCE_S, "the director knows the methods")
+        yield made
 
 
-sys.exit(main())
+@fixture(scope="module")
+def official_client(cluster):
+    """It imports Google's library for credentials, which only its other four cases use."""
+    importlib.import_module("google").auth = sys.modules["google.auth"] = sys.modules["google.auth.transport"] = mock.NonCallableMock()
+    return importlib.import_module("tests.interop.client")
+
+
+@case
+@each("name", CASES)
+@each("way", ["direct", "director"])
+def interop(cluster, official_client, way, name):
+    gateway = cluster.ways[way]
+    with mock.patch("sys.argv", ["client", f"--server_host={gateway.host}", f"--server_port={gateway.port}", "--use_tls=true", "--server_host_override=localhost",
+                                 f"--test_case={name}"]):
+        official_client.test_interoperability()
+
+
+if __name__ == "__main__":
+    parser = command_line(__doc__)
+    parser.add_argument("--attach", action="store_true", help="gRPC's own interop server runs unchanged, behind rpcnet-attach")
+    parser.parse_intermixed_args()
+    download()  # outside the environment, whose apt may know no mirror
+    sys.exit(main(parser))

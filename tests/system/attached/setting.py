@@ -1,6 +1,5 @@
 """The nodes, servers and callers of the tests of rpcnet-attach."""
 import contextlib
-import faulthandler
 import importlib
 import itertools
 import json
@@ -10,11 +9,12 @@ import sys
 from pathlib import Path
 
 import grpc
-from cases import report
-from gateway import Gateway
-from nodes import BUILD, PATIENCE_S, World, check, until
+from cases import fixture
+from nodes import BUILD, PATIENCE_S, check, until
 from python_site import ROOT, Program, use_package
 from rogue import Rogue
+from sanitizers import SANITIZED, SECTIONS
+from two_workers import TwoWorkers
 
 HERE = Path(__file__).resolve().parent
 ATTACH = ROOT / BUILD / "attach/rpcnet-attach"
@@ -34,10 +34,10 @@ class Setting(contextlib.ExitStack):
     """One case, with a service name and a directory of its own. Its calls pass through a gateway, and then go `direct` to the
     first worker, or through the `director`."""
 
-    def __init__(self, cluster, gateways, name):
+    def __init__(self, cluster, name):
         super().__init__()
-        self.cluster, self.gateways, self.service, self.programs = cluster, gateways, f"{name}.Work", []
-        self.channels = {way: self.enter_context(grpc.insecure_channel(gateway.addr, [("grpc.enable_http_proxy", 0)])) for way, gateway in gateways.items()}
+        self.cluster, self.gateways, self.service, self.programs, self.relays = cluster, cluster.ways, f"{name}.Work", [], []
+        self.channels = {way: self.enter_context(grpc.insecure_channel(gateway.addr, [("grpc.enable_http_proxy", 0)])) for way, gateway in self.gateways.items()}
         self.directory = Path(cluster.world.work, name)
         self.directory.mkdir()
 
@@ -53,7 +53,8 @@ class Setting(contextlib.ExitStack):
         return server
 
     def launch(self, address, *options, worker=0):
-        return self.program(ATTACH, "--grpc", address, *options, worker=worker)
+        self.relays.append(self.program(ATTACH, "--grpc", address, *options, worker=worker))
+        return self.relays[-1]
 
     def attach(self, address, *options, worker=0):
         relay = self.launch(address, *options, worker=worker)
@@ -78,7 +79,7 @@ class Setting(contextlib.ExitStack):
         return self.enter_context(importlib.import_module("rpcnet").Client(node.addr, ca=f"{self.cluster.world.certs}/node.crt", server_name="localhost", timeout=PATIENCE_S))
 
     def call(self, method, request=b"", way="direct", **options):
-        return self.channels[way].unary_unary(f"/{self.service}/{method}").future(request, timeout=5 * PATIENCE_S, **options)
+        return self.channels[way].unary_unary(f"/{self.service}/{method}").future(request, **{"timeout": 5 * PATIENCE_S, **options})
 
     def stream(self, method, requests, way="direct"):
         return self.channels[way].stream_stream(f"/{self.service}/{method}")(iter(requests), timeout=10 * PATIENCE_S)
@@ -86,19 +87,25 @@ class Setting(contextlib.ExitStack):
     def touch(self, name):
         (self.directory / name).touch()
 
-    def logs(self):
-        return [f"{number}: {line}" for number, program in enumerate(self.programs) for line in program.log().splitlines()[-8:]]
+    def drain(self):
+        """Cancels the open calls, and lets each rpcnet-attach end in the ordinary way."""
+        for channel in self.channels.values():
+            channel.close()
+        for relay in self.relays:
+            relay.process.terminate()
+            relay.wait()
 
 
-def run_cases(cases):
-    """Returns the exit status."""
-    with World() as world:
-        use_package(world.work)
-        cluster, passed = importlib.import_module("rig").Cluster(world), []
-        gateways = {way: Gateway(world, world.places[-1], [node], port=port, name=f"gateway-{way}").start()
-                    for way, node, port in (("direct", cluster.workers[0], 9090), ("director", cluster.director, 9092))}
-        for case in cases:
-            faulthandler.dump_traceback_later(12 * PATIENCE_S, exit=True)
-            with Setting(cluster, gateways, case.__name__) as setting:
-                passed.append(report(case.__name__, case, setting, more=f": {case.__doc__}", logs=setting.logs))
-        return not all(passed)
+@fixture(scope="module")
+def cluster(shared_world, reports):
+    use_package(shared_world.work)
+    with TwoWorkers(shared_world, **SECTIONS) as made:
+        yield made
+
+
+@fixture
+def s(cluster, request):
+    with Setting(cluster, request.node.name) as made:
+        yield made
+        if SANITIZED:  # a killed process reports no leak
+            made.drain()

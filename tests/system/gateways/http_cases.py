@@ -12,11 +12,9 @@ import time
 from pathlib import Path
 
 import h2.events
+from cases import case
 from nodes import PATIENCE_S, check, run, until
 from scene import Frames, channel, connect, envelope, failure, messages, order, post, same
-
-CASES = []
-case = CASES.append
 
 
 def request(path, body, kind=b"json", length=None):

@@ -8,19 +8,19 @@ import re
 import socket
 import ssl
 import struct
-import sys
 from pathlib import Path
 
 import grpc
 import h2.config
 import h2.connection
 import h2.events
-from gateway import Gateway
+from cases import fixture
+from fleet import Fleet
 from nodes import PATIENCE_S, check, until
-from python_site import ROOT, Program, generate_python, use_package
+from python_site import ROOT, generate_python, use_package
+from sanitizers import SECTIONS
 
 HERE = Path(__file__).resolve().parent
-PATIENT = {"cluster": {"enabled": True, "gossip_interval": "20s", "probe_timeout": "20s"}, "node": {"drain_timeout": "1h"}}
 
 
 def same(got, wanted, what="it"):
@@ -45,39 +45,33 @@ def messages(body):
     return found
 
 
-class Scene(contextlib.ExitStack):
+class Scene(Fleet):
     """This process moves to the place of the gateways."""
 
     def __init__(self, world):
-        super().__init__()
-        self.world, self.port, self.services = world, 9000, 0
+        super().__init__(world, [{"method": "*", "timeout": "1h", "tags": {"role": "worker"}}], **SECTIONS)
+        self.layers.append({"tls": {"ca": self.ca}, "cluster": {"ca": self.ca}})
         site = use_package(world.work)
         for source in "examples/kv.rpc.rs", "tests/system/gateways/tally.rpc.rs":
             generate_python(ROOT / source, site)
         (site / "kv_server.py").symlink_to(ROOT / "examples/python/kv_server.py")
-        trust = {"tls": {"ca": f"{world.certs}/node.crt"}, "rpc": {"trusted_directors": ["dns:localhost"]}}
-        self.director = world.add("director", **PATIENT, **trust, director={
-            "enabled": True, "connect_timeout": "1m", "silence_timeout": "30s", "routes": [{"method": "*", "timeout": "1h", "tags": {"role": "worker"}}]})
-        self.worker = world.add("worker", **PATIENT, **trust, lcores={"count": 2})
-        self.worker.configure(cluster={"seeds": [self.director.addr], "tags": {"role": "worker"}})
-        for node in self.director, self.worker:
-            node.configure(cluster={"ca": f"{world.certs}/node.crt"})
-            node.start()  # in this order, or the worker might miss its seed for a whole interval
-        self.service = self.serve()
+        trust = {"trusted_directors": ["dns:localhost"]}
+        self.add_director(rpc=trust)
+        self.worker = self.add_worker(rpc=trust, lcores={"count": 2})
+        self.start().renew_service()
         self.place = world.place().move_in()
         self.gateway = self.another()
         until(lambda: post(self.gateway, "/t.T/Answer", order())[0] == 200, PATIENCE_S, "the gateway reaches the service")
 
-    def serve(self):
-        self.services += 1
-        name = f"service{self.services}"
-        program = self.enter_context(Program(f"{self.world.work}/{name}.log", sys.executable, "-B", HERE / "service.py", f"{self.worker.directory}/run/app.sock", name))
-        until(lambda: f'"pid":{program.process.pid},' in self.worker.ctl("apps", "--json").replace(" ", ""), PATIENCE_S, lambda: f"{name} attaches: {program.log()}")
-        return program
+    def renew_service(self):
+        """Starts service.py, whose method Answer returns the new `service_name`."""
+        self.service_name = f"service{len(self.services[self.worker])}"
+        self.service = self.serve(self.worker, HERE / "service.py", f"{self.worker.directory}/run/app.sock", self.service_name)
+        until(lambda: any(app["pid"] == self.service.process.pid for app in self.worker.ask("apps")["applications"]), PATIENCE_S,
+              lambda: f"{self.service_name} attaches: {self.service.log()}")
 
-    def another(self, *options, servers=None, **more):
-        self.port += 2
-        return Gateway(self.world, self.place, servers or [self.director], *options, **{"port": self.port, "name": f"gateway{len(self.world.nodes)}", **more}).start()
+    def another(self, *options, **more):
+        return self.add_gateway(*options, place=self.place, **{"port": 9000 + 2 * len(self.gateways), **more}).start()
 
     @contextlib.contextmanager
     def own(self, *options, **more):
@@ -88,6 +82,13 @@ class Scene(contextlib.ExitStack):
             same(gateway.stop(), 0, f"the gateway's status ({gateway.log()[-300:]})")
         finally:
             gateway.end()
+
+
+@fixture(scope="module")
+def scene(shared_world, reports):
+    os.environ["GRPC_VERBOSITY"] = "NONE"
+    with Scene(shared_world) as made:
+        yield made
 
 
 # ---- clients ----
@@ -192,13 +193,3 @@ class Frames:
 
 def resident_bytes(gateway, field="VmRSS"):
     return 1024 * int(Path(f"/proc/{gateway.process.pid}/status").read_text(encoding="utf-8").split(f"{field}:")[1].split()[0])
-
-
-def run_cases(cases):
-    """All cases share one scene."""
-    from cases import choose, report
-    from nodes import World
-
-    os.environ["GRPC_VERBOSITY"] = "NONE"
-    with World() as world, Scene(world) as scene:
-        return not all([report(one.__name__, one, scene, logs=world.logs) for one in choose(*cases)])

@@ -16,10 +16,9 @@ from types import SimpleNamespace
 
 import grpc
 import rpcnet.grpc
-import shop_pb2
+from cases import case, long_case
 from helpers import raises, same
 from nodes import BUILD, LONG, PATIENCE_S, check, run, until
-from probe_pb2 import Note
 from python_site import ROOT
 from stage import HERE, KINDS
 
@@ -31,6 +30,8 @@ ECHOED = (("x-a", "1"), ("x-b-bin", b"\0\xff\n"), ("x-a", "2"))
 
 
 def _note(text):
+    from probe_pb2 import Note
+
     return Note(text=text).SerializeToString()
 
 
@@ -52,6 +53,7 @@ def _calls(style):
         yield "Download", "stream_stream", [], ()
 
 
+@case
 def as_grpcio(stage):
     """each call ends as on grpcio's own server: code, details, responses, headers and trailers"""
     def compare(number, call):
@@ -77,6 +79,7 @@ def _ask(stage, style, play, method="Unary", way="librpcnet directly", more=()):
     return stage.callers[way].outcome(f"/probe.{style}/{method}", KINDS[method], [_note("one")], (("play", play), *more))
 
 
+@case
 def interceptors(stage):
     """interceptors run in their order, their ContextVars reach one handler alone, and an exception in one is UNKNOWN"""
     for style, method in itertools.product(("plain-intercepted", "aio-intercepted", "mixed-intercepted"), ("Unary", "Upload")):
@@ -85,6 +88,7 @@ def interceptors(stage):
         same(_ask(stage, style, "break", method)[:2], ("UNKNOWN", "Error in service handler!"))
 
 
+@case
 def callbacks(stage):
     """a callback runs once at the end of a call and still knows the peer, and cancel() ends a call"""
     before = stage.probe.log().count("called back by ipv4")
@@ -114,6 +118,7 @@ def _cancel(stage, caller, style, method, name):
     stage.probe.awaits(f"{name} ended False False" if method == "Unary" else f"{name} ended")
 
 
+@case
 def cancellations(stage):
     """a client's cancel runs the callbacks, breaks off a stream of requests with an exception, and closes a generator that waits for room"""
     errors = stage.probe.log().count("Traceback")
@@ -124,6 +129,7 @@ def cancellations(stage):
     same(stage.probe.log().count("Traceback"), errors)
 
 
+@case
 def deadlines(stage):
     """a client's deadline ends the call in the servicer too"""
     for style in "plain", "aio":
@@ -134,8 +140,11 @@ def deadlines(stage):
         stage.probe.awaits(f"{name} ended False False")
 
 
+@case
 def callers(stage):
     """a servicer sees the trace context as metadata, and the names of the caller's certificate"""
+    from probe_pb2 import Note
+
     trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
     got = Note.FromString(_ask(stage, "plain", "peer", way="grpcio directly", more=[("traceparent", trace)]).responses[0]).text
     check(re.fullmatch(rf"ipv4:[\d.]+:\d+ None None {trace[:36]}\w{{16}}-01", got), got)
@@ -145,6 +154,7 @@ def callers(stage):
          ("ipv6:%5B2001:db8::1%5D:443", "x509_subject_alternative_name", [b"spiffe://shop/web", b"web.example"], [b"web.example"]))
 
 
+@case
 def redeployed_under_grpcio(stage):
     """while clients of grpcio make jobs through the director, each worker's servicer is replaced, and no job fails"""
     def serve(style, node):
@@ -172,6 +182,7 @@ def redeployed_under_grpcio(stage):
     same([old.wait() for old in services[:2]], [0, 0])
 
 
+@case
 def what_it_lacks(stage):
     """what the adapter lacks raises an error that names it"""
     class Generic(grpc.GenericRpcHandler):
@@ -195,7 +206,8 @@ def what_it_lacks(stage):
         check(name in (got := _ask(stage, style, play)).details and got.code != "OK", f"{style} {play}: {got}")
 
 
-def without_grpcio(_):
+@case
+def without_grpcio(site):
     """the package rpcnet does not import grpcio"""
     run(sys.executable, "-B", "-c", "import sys; sys.modules['grpc'] = None; import rpcnet; rpcnet.Service()")
 
@@ -204,6 +216,7 @@ def _handlers(service, **functions):
     return [grpc.method_handlers_generic_handler(service, {name: grpc.unary_unary_rpc_method_handler(function) for name, function in functions.items()})]
 
 
+@case
 def ignored_settings(stage):
     """ports, options and TLS are ignored with one warning, but credentials that demand client certificates raise"""
     key, cert = (Path(f"{stage.cluster.world.certs}/node.{ending}").read_bytes() for ending in ("key", "crt"))
@@ -223,6 +236,7 @@ def ignored_settings(stage):
     check(all(name in warning for name in ("grpc.keepalive_time_ms", "compression", "[::1]:50051", "50052 with its TLS")), warning)
 
 
+@case
 def headers_first(stage):
     """a client that waits for the initial metadata before its first request gets it, even if it is empty"""
     def requests(accepted):
@@ -249,8 +263,11 @@ def _enveloped(*messages):
     return b"".join(len(message).to_bytes(5) + message for message in messages)
 
 
+@case
 def json_calls(stage):
     """JSON is converted with the classes of protobuf; other methods get it as it is, or refuse it with 415"""
+    from probe_pb2 import Note
+
     errors, text = stage.probe.log().count("Traceback"), '{"text":"t\u00e9"}'.encode()
     for style in "plain", "aio", "mixed-intercepted":
         same(_post(stage, f"/probe.{style}/Unary", text, "application/json; charset=utf-8"), (200, text))
@@ -275,8 +292,11 @@ def _takes_calls(stage, name):
     return any(method["name"] == name for app in stage.worker.ask("apps")["applications"] for method in app["methods"])
 
 
+@case
 def not_serving(stage):
     """the calls of a service that says NOT_SERVING go to another worker or wait, and its other services go on"""
+    from probe_pb2 import Note
+
     down, clients = {""}, [stage.callers[f"librpcnet {way}"].client for way in ("directly", "through the director")]
 
     def health(request, context):
@@ -307,6 +327,7 @@ def not_serving(stage):
         same(waiting.result(), b"first")
 
 
+@case
 def stop(stage):
     """stop lets calls finish during the grace, and a shorter grace cancels them; a method can be added after the start"""
     began, gate, caller = threading.Semaphore(0), threading.Event(), stage.callers["librpcnet directly"]
@@ -335,6 +356,7 @@ def stop(stage):
     check(server.stop(None).is_set(), "a server that has ended can be stopped again")
 
 
+@case
 async def stop_of_aio(stage):
     """without a grace, stop cancels the tasks of the calls"""
     began, cancelled = asyncio.Event(), []
@@ -356,6 +378,7 @@ async def stop_of_aio(stage):
     same((cancelled, await server.wait_for_termination(), (await call).code), ([b"x"], False, "UNAVAILABLE"))
 
 
+@case
 def subscriptions(stage):
     """a method with experimental_non_blocking takes no place, sends from any thread, and learns of each caller's end"""
     senders, ended = [], threading.Semaphore(0)
@@ -387,6 +410,8 @@ def subscriptions(stage):
 
 
 def _shop(stage, program):
+    import shop_pb2
+
     items = [shop_pb2.Item(name=name, cents=cents).SerializeToString() for name, cents in (("tea", 250), ("coffee", 320), ("cake", 410))]
     stage.await_method("/shop.v1.Shop/ListItems", "unary_stream")
     for caller in stage.callers.values():
@@ -397,11 +422,13 @@ def _shop(stage, program):
     same((program.wait(), program.log()), (0, ""))
 
 
+@case
 def example_in_python(stage):
     """examples/grpc/shop.py serves, and ends quietly at SIGTERM"""
     _shop(stage, stage.program(sys.executable, ROOT / "examples/grpc/shop.py"))
 
 
+@case
 def example_in_c(stage):
     """examples/grpc/shop.c serves the same with protobuf-c"""
     source, library, work = ROOT / "examples/grpc", ROOT / BUILD / "sdk/app", stage.work
@@ -412,6 +439,7 @@ def example_in_c(stage):
 
 
 def _companions(stage, name, set_status):
+    import shop_pb2
     from google.rpc import error_details_pb2, status_pb2
     from grpc_health.v1.health_pb2 import HealthCheckRequest, HealthCheckResponse
     from grpc_reflection.v1alpha.reflection_pb2 import ServerReflectionRequest, ServerReflectionResponse
@@ -457,6 +485,7 @@ def _rich_status():
     return rpc_status.to_status(status)
 
 
+@long_case
 def companions(stage):
     """grpcio's packages for reflection, health and statuses work"""
     from grpc_health.v1.health import HealthServicer
@@ -470,6 +499,7 @@ def companions(stage):
         server.stop(None)
 
 
+@long_case
 async def companions_of_aio(stage):
     """so do their classes for asyncio"""
     from grpc_health.v1.health import aio

@@ -8,7 +8,6 @@ from pathlib import Path
 
 import grpc
 import rpcnet
-from gateway import Gateway
 from nodes import PATIENCE_S, until
 from python_site import Program
 
@@ -65,31 +64,23 @@ class Native:
 class Stage:
     """It starts each of its parts when a case first needs it."""
 
-    def __init__(self, cluster, stack):
-        self.cluster, self.stack, self.programs = cluster, stack, []
+    def __init__(self, cluster):
+        self.cluster, self.programs, self.gateways = cluster, [], cluster.gateways
         self.work, self.worker, self.director = Path(cluster.world.work), cluster.workers[0], cluster.director
 
     def socket(self, node=None):
         return f"{(node or self.worker).directory}/run/app.sock"
 
     def program(self, *command, node=None):
-        self.programs.append(Program(self.work / f"program-{len(self.programs)}.txt", *command, cwd=self.work,
+        self.programs.append(Program(self.work / f"program-{len(self.programs)}.log", *command, cwd=self.work,
                                      env={**os.environ, "RPCNET_APP_SOCKET": self.socket(node)}))
-        return self.stack.enter_context(self.programs[-1])
-
-    def logs(self):
-        return [line for program in self.programs[-2:] for line in program.log().splitlines()[-12:]]
+        return self.cluster.enter_context(self.programs[-1])
 
     def native(self, node):
-        return Native(self.stack.enter_context(rpcnet.Client(node.addr, ca=f"{self.cluster.world.certs}/node.crt", server_name="localhost", timeout=PATIENCE_S)))
+        return Native(self.cluster.enter_context(rpcnet.Client(node.addr, ca=f"{self.cluster.world.certs}/node.crt", server_name="localhost", timeout=PATIENCE_S)))
 
     def standard(self, address):
-        return Standard(self.stack.enter_context(grpc.insecure_channel(address, options=[("grpc.enable_http_proxy", 0)])))
-
-    @cached_property
-    def gateways(self):
-        world = self.cluster.world
-        return [Gateway(world, world.places[-1], [node], port=port, name=f"gateway-{port}").start() for node, port in ((self.worker, 9090), (self.director, 9092))]
+        return Standard(self.cluster.enter_context(grpc.insecure_channel(address, options=[("grpc.enable_http_proxy", 0)])))
 
     @cached_property
     def callers(self):
