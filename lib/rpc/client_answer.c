@@ -465,7 +465,8 @@ void rn_rpc_client_resume(struct rn_rpc_client_call *call) {
   c->paused = false;
   restart_timer(c);
   c->busy = true;
-  const uint8_t *unread = c->body_read > 0 ? c->body + c->body_read : c->body;
+  /* C forbids an offset from NULL, even one of 0. */
+  const uint8_t *unread = c->body != NULL ? c->body + c->body_read : (const uint8_t *)"";
   const size_t used = c->body_read + read_items(c, unread, c->body_len - c->body_read);
   const size_t rest = c->body_len - used;
   /* A wide window is not moved for each few items of a slow reader. */

@@ -4,7 +4,7 @@
  *   replay DIRECTORY [SEED [N]]
  *
  * Prints the seed; the same seed gives the same changes. N: makes only an N-th of the changes,
- * for slow targets. */
+ * for slow targets. A file called once-* is not changed: a fuzzer has done that already. */
 #include <dirent.h>
 #include <inttypes.h>
 #include <stdint.h>
@@ -78,7 +78,11 @@ int main(int argc, char **argv) {
       rn_rng_init(&rng, seed);
       printf("%s\n", list[i]->d_name);
       fflush(stdout);
-      run_file(data, read_file(argv[1], list[i]->d_name, data), &rng, nth);
+      const size_t len = read_file(argv[1], list[i]->d_name, data);
+      if (strncmp(list[i]->d_name, "once-", 5) == 0)
+        run_one(data, len);
+      else
+        run_file(data, len, &rng, nth);
       count++;
     }
     free(list[i]);
