@@ -129,7 +129,10 @@ if parts != 'all'
   subdir_done()
 endif
 
-dep_dpdk = dependency('libdpdk', version: '>=24.11')
+dep_dpdk = dependency('libdpdk')
+checked = run_command(python, files('tools/lib/check_dpdk.py'), dep_dpdk.version(), dep_dpdk.get_variable('libdir'), check: false)
+assert(checked.returncode() == 0, 'cannot build with this DPDK:\n' + checked.stderr())
+summary('DPDK', '@0@; its private functions were checked in @1@'.format(dep_dpdk.version(), checked.stdout().strip()))
 dep_bpf = dependency('libbpf', version: '>=1.4')
 dep_uv = dependency('libuv')
 dep_microhttpd = dependency('libmicrohttpd', version: '>=1.0')
@@ -173,6 +176,7 @@ if not with_tests
   subdir_done()
 endif
 subdir('tests')
+test('dpdk_check', python, args: files('tests/tidy/test_dpdk_check.py'), suite: 'tidy', timeout: 300)
 subdir('bench')
 
 # What bench/run measures.
