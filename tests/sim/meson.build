@@ -79,13 +79,15 @@ harmless_plan = executable('harmless_plan', 'harmless_plan.c', link_with: harmle
 harmless_callers = shared_library('harmless_callers', 'harmless/callers.c', 'harmless/sockets.c', include_directories: [inc, harness_inc],
   link_with: library_objects, dependencies: [client_dep, balance_dep], link_args: '-Wl,--exclude-libs,ALL', override_options: 'b_lundef=false')
 sim_harmless = executable('test_harmless', 'test_harmless.c', 'harmless/lcores.c', 'harmless/machine.c', 'harmless/node.c', 'harmless/play.c',
-  'harmless/port.c', 'harmless/restarts.c', 'harmless/service.c', 'seeds.c', '../../dataplane/control.c', '../../dataplane/inspect.c',
+  'harmless/port.c', 'harmless/scenarios.c', 'harmless/service.c', 'seeds.c', '../../dataplane/control.c', '../../dataplane/inspect.c',
   objects: rpcnet_dataplane.extract_objects('capture.c', 'dial.c', 'events.c', 'modules.c', 'quic_of.c', 'settings.c', 'setup.c'),
   c_args: '-Drn_inspect_qlog=rn_lcore_inspect_qlog', include_directories: inc, link_with: [harmless_callers, harmless_plan_lib],
   dependencies: [app_dep, control_dep, dep_net, harness_dep, lcore_parts_dep, serve_dep])
 test('sim_harmless', sim_harmless, args: ['--seeds', get_option('b_sanitize').contains('address') ? '2' : '10'], suite: ['sim', 'whole'], timeout: 300)
-test('sim_harmless_restarts', sim_harmless, args: ['--seed', '1000000', '--seeds', '1000009'], suite: ['sim', 'whole'], timeout: 300)
-foreach name, seed : { 'draining_director': '470', 'full_link': '366', 'marked_by_service': '374' }
-  test('sim_harmless_' + name, sim_harmless, args: ['--seed', seed], suite: ['sim', 'whole'], timeout: 300)
+foreach text : import('fs').read('harmless/scenarios.c').split('\nSCENARIO(')
+  name = text.split(',')[0]
+  if not name.startswith('/*') # the top of the file
+    test('sim_harmless_' + name, sim_harmless, args: ['--scenario', name], suite: ['sim', 'whole'], timeout: 300)
+  endif
 endforeach
 test('sim_harmless_all', sim_harmless, suite: 'long', timeout: 3600)

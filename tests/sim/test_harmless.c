@@ -1,6 +1,7 @@
 /* A healthy call never fails: well-behaved callers, routine events and one bad neighbour, with the
  * product's nodes and libraries on simulated machines. harmless/plan.c draws each seed, and
- * harmless/reference.c says which of its calls must succeed. */
+ * harmless/reference.c says which of its calls must succeed. harmless/scenarios.c has the plans
+ * with names. */
 #include <inttypes.h>
 #include <rpcnet/context.h>
 #include <rpcnet/status.h>
@@ -12,17 +13,19 @@
 
 #include "harmless/machine.h"
 #include "harmless/play.h"
+#include "harmless/scenarios.h"
 #include "harness/fixed.h"
 #include "seeds.h"
 #include "sys/log.h"
 
 #define SEEDS         2000u
-#define SECONDS       120u
+#define NOT_GIVEN     UINT64_MAX
 #define QUALIFY_LEAST 0.8
 #define CPU_MOST_S    300u /* for one seed: ends a loop that never stops */
 
 static const char usage[] =
-    "usage: test_harmless [--seed FIRST] [--seeds LAST]\n"
+    "usage: test_harmless [--scenario NAME] [--seed FIRST] [--seeds LAST]\n"
+    "Each seed draws a plan. A scenario has its own plan and seed; a wrong name lists them.\n"
     "A single seed prints its plan, each call's steps, and the nodes' logs.\n"
     "example: test_harmless --seed 7\n";
 
@@ -75,14 +78,17 @@ static bool plan_passes(const struct plan *p, const struct record *records) {
 }
 
 /* Each seed has a process of its own, so that no seed depends on earlier ones. */
-static bool seed_passes(uint64_t seed, const struct pki *pki, const char *dir) {
+static bool seed_passes(const struct scenario *scenario, uint64_t seed, const struct pki *pki,
+                        const char *dir) {
   static struct plan plan;
   int status = 0;
   const pid_t child = fork();
   if (child == 0) {
     must(setrlimit(RLIMIT_CPU, &(struct rlimit){ CPU_MOST_S, CPU_MOST_S }), "a limit");
-    if (!plan_restart(&plan, seed))
-      plan_draw(&plan, seed, SECONDS, 1);
+    if (scenario != NULL)
+      scenario_plan(scenario, seed, &plan);
+    else
+      plan_draw(&plan, seed, PLAN_SECONDS, 1);
     if (machine_traces)
       plan_print(&plan);
     _exit(plan_passes(&plan, play(&plan, pki, dir)) ? 0 : 1);
@@ -98,7 +104,7 @@ static bool enough_qualify(void) {
   static struct plan plan;
   double drawn = 0, qualified = 0;
   for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-    plan_draw(&plan, seed, SECONDS, 1);
+    plan_draw(&plan, seed, PLAN_SECONDS, 1);
     for (const struct plan_burst *b = plan.bursts; b < plan.bursts + plan.burst_count; b++) {
       drawn += plan.callers[b->caller].manner == MANNER_HARMLESS ? b->count : 0;
       qualified += b->verdict == VERDICT_MUST ? b->count : 0;
@@ -120,10 +126,17 @@ static void remove_sockets(const char *dir) {
 
 int main(int argc, char **argv) {
   char dir[] = "/tmp/rpcnet-harmless-XXXXXX";
+  const struct scenario *scenario = NULL;
   struct seeds seeds;
   uint32_t failed = 0;
-  if (!seeds_asked_for(argc, argv, usage, SEEDS, &seeds))
+  if (!seeds_asked_for(argc, argv, usage, NOT_GIVEN, &seeds))
     return 2;
+  if (seeds.scenario != NULL && (scenario = scenario_named(seeds.scenario)) == NULL)
+    return 2;
+  if (seeds.to == NOT_GIVEN && scenario != NULL)
+    seeds.from = seeds.to = scenario->seed;
+  else if (seeds.to == NOT_GIVEN)
+    seeds.to = SEEDS;
   machine_traces = seeds.from == seeds.to;
   setvbuf(stdout, NULL, _IOLBF, 0);
   setenv("UV_USE_IO_URING", "0", 1);
@@ -132,9 +145,9 @@ int main(int argc, char **argv) {
   fixed_seed(0);
   struct pki *pki = pki_new(PKI_P256);
   for (uint64_t seed = seeds.from; seed <= seeds.to; seed++)
-    failed += !seed_passes(seed, pki, dir);
+    failed += !seed_passes(scenario, seed, pki, dir);
   printf("%u of %" PRIu64 " seeds failed\n", failed, seeds.to - seeds.from + 1);
   pki_free(pki);
   remove_sockets(dir);
-  return (machine_traces || enough_qualify()) && failed == 0 ? 0 : 1;
+  return (machine_traces || scenario != NULL || enough_qualify()) && failed == 0 ? 0 : 1;
 }

@@ -11,6 +11,7 @@
 #define PLAN_EVENTS        8u
 #define PLAN_BURSTS        64u
 #define PLAN_MESSAGE_BYTES (4u << 20)
+#define PLAN_SECONDS       120u /* of the plans that the simulation draws */
 #define PLAN_DIRECTORS     (-1) /* as a server: all directors */
 
 enum plan_role { ROLE_DIRECTOR, ROLE_WORKER, ROLE_GATEWAY, ROLE_CLIENT };
@@ -96,10 +97,6 @@ struct plan {
 /* plan.c: draws a plan with its verdicts. `seconds` bounds starts, pauses and the work of each
  * burst. The deadlines of harmless callers are `slack` times as long as their verdicts assume. */
 void plan_draw(struct plan *p, uint64_t seed, uint32_t seconds, uint32_t slack);
-
-/* restarts.c: a few seeds from PLAN_RESTARTS on have fixed plans. False for all other seeds. */
-#define PLAN_RESTARTS 1000000u
-bool plan_restart(struct plan *p, uint64_t seed);
 
 /* reference.c: sets reference_ms of each burst, and the verdict that it has with time to spare. */
 void plan_judge(struct plan *p);
