@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""usage: tests/system/chain.py
+"""usage: tests/system/chain.py [CASE...]
 
 A client, a director, service A (examples/gateway.c), a second director and service B, each node in a
 namespace of its own. The client has a certificate, and the workers trust the directors' word for it.
@@ -19,9 +19,10 @@ from pathlib import Path
 from types import SimpleNamespace
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import report
+from cases import case, fixture, main
 from entry import enter
-from nodes import BUILD, PATIENCE_S, World, check, run, until
+from fleet import PATIENT
+from nodes import BUILD, PATIENCE_S, check, run, until
 
 enter()
 from with_context import ERROR, OK, Answer, Client  # noqa: E402
@@ -31,6 +32,7 @@ GATEWAY_THREADS = 4
 LONG_MS = 600_000
 
 
+@case
 def b_sees_trace_metadata_and_time(s):
     began = time.monotonic()
     answer = s.client.call("welcome", b"tell", timeout_ms=20_000, metadata={"token": b"secret"}, trace=f"00-{TRACE_ID}-00f067aa0ba902b7-01", trace_state=b"k=v")
@@ -40,6 +42,7 @@ def b_sees_trace_metadata_and_time(s):
     check(20_000 - took_ms - 2 < int(left_ms) < 20_000 and trace[3:35] == TRACE_ID and rest == ["k=v", "secret", "Welcome!"], answer)
 
 
+@case
 def a_sees_the_first_caller(s):
     answer = s.client.call("caller")
     print(f"# A answered: {answer.data.decode()}")
@@ -47,13 +50,7 @@ def a_sees_the_first_caller(s):
     check(address.startswith(f"{s.place.ip4}:") and "dns:ada.example.org" in names, answer)
 
 
-def a_director_that_is_not_trusted_is_the_caller(s):
-    s.a.configure(rpc={"trusted_directors": ["dns:another.example.org"]})
-    s.a.ctl("reload")
-    address, *names = s.client.call("caller").data.decode().split()
-    check(address.startswith(f"{s.first.place.ip4}:") and "dns:ada.example.org" not in names, (address, names))
-
-
+@case
 def the_code_of_b_comes_back(s):
     answer = s.client.call("welcome", b"fail")
     check(answer == Answer(ERROR, "NOT_FOUND", b"greet: nobody"), answer)
@@ -72,6 +69,7 @@ def cancel(s, number):
     return (int(s.b_says.readline()) - began_ns) / 1e6
 
 
+@case
 def cancelling_cancels_b(s):
     """Only the route's timeout would end the calls otherwise. The time is printed, not judged."""
     took_ms = [cancel(s, start_waiting(s)) for _ in range(20)]
@@ -79,6 +77,7 @@ def cancelling_cancels_b(s):
     check(max(took_ms) < 20_000, "only a timeout has ended the call at B")
 
 
+@case
 def a_call_that_expires_in_a_queue_never_runs(s):
     busy = [start_waiting(s) for _ in range(GATEWAY_THREADS)]
     check(s.client.call("welcome", b"wait", timeout_ms=300).code == "DEADLINE_EXCEEDED", "the call has not waited")
@@ -87,14 +86,21 @@ def a_call_that_expires_in_a_queue_never_runs(s):
     cancel(s, start_waiting(s))
 
 
+@case
+def a_director_that_is_not_trusted_is_the_caller(s):
+    s.a.configure(rpc={"trusted_directors": ["dns:another.example.org"]})
+    s.a.ctl("reload")
+    address, *names = s.client.call("caller").data.decode().split()
+    check(address.startswith(f"{s.first.place.ip4}:") and "dns:ada.example.org" not in names, (address, names))
+
+
 def member(world, name, tls, seeds, **sections):
     cluster = {"enabled": True, "name": name[-1], "ca": f"{world.certs}/node.crt", "seeds": seeds, "tags": {"role": name[:-2]}}
-    return world.add(name, tls=tls, cluster=cluster, **sections)
+    (node := world.add(name, **PATIENT)).configure(tls=tls, cluster=cluster, **sections)
+    return node
 
 
-def set_up(stack):
-    world = World()
-    stack.callback(world.close)
+def set_up(world, stack):
     certs, ada = Path(world.certs), Path(world.work, "ada")
     run("tools/certs", "--name", "ada.example.org", ada)
     tls, s = {"ca": str(certs / "both.crt")}, SimpleNamespace(place=world.place())
@@ -123,12 +129,11 @@ def set_up(stack):
     return s
 
 
-def main():
+@fixture(scope="module")
+def s(shared_world):
     with contextlib.ExitStack() as stack:
-        s = set_up(stack)
-        return not all([report(case.__name__, case, s) for case in (
-            b_sees_trace_metadata_and_time, a_sees_the_first_caller, the_code_of_b_comes_back, cancelling_cancels_b,
-            a_call_that_expires_in_a_queue_never_runs, a_director_that_is_not_trusted_is_the_caller)])
+        yield set_up(shared_world, stack)
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

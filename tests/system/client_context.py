@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""usage: tests/system/client_context.py
+"""usage: tests/system/client_context.py [CASE...]
 
 A client calls examples/gateway.c, whose handler blocks in a call of its own to a second service. Both are behind one node.
 
@@ -17,9 +17,9 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import report
+from cases import case, fixture, main
 from entry import enter
-from nodes import BUILD, PATIENCE_S, Failed, World, check, until
+from nodes import BUILD, PATIENCE_S, Failed, check, until
 
 enter()
 from with_context import ERROR, OK, TIMEOUT, Answer, Client  # noqa: E402
@@ -27,17 +27,45 @@ from with_context import ERROR, OK, TIMEOUT, Answer, Client  # noqa: E402
 TRACE_ID = "4bf92f3577b34da6a3ce929d0e0e4736"
 
 
-def context_arrives(client, _):
+@fixture(scope="module")
+def node(shared_world):
+    (made := shared_world.add("node")).start()
+    shared_world.place().move_in()
+    os.environ.update(RPCNET_APP_SOCKET=f"{made.directory}/run/app.sock", RPCNET_CA=f"{shared_world.certs}/node.crt")
+    return made
+
+
+@fixture(scope="module")
+def last(node):
+    """What the last service prints."""
+    with subprocess.Popen([f"{BUILD}/tests/system/last-service"], stdout=subprocess.PIPE, text=True) as service:
+        yield service.stdout
+        service.kill()
+
+
+@fixture(scope="module")
+def client(node, last):
+    with contextlib.ExitStack() as stack:
+        stack.callback(node.place.popen(f"{BUILD}/examples/example-gateway", "localhost").kill)
+        stack.callback((made := Client(node.addr, ca=os.environ["RPCNET_CA"])).close)
+        until(lambda: made.call("welcome", b"tell").status == OK, PATIENCE_S, "both services answer")
+        yield made
+
+
+@case
+def context_arrives(client):
     answer = client.call("welcome", b"tell", timeout_ms=20_000, metadata={"token": b"secret"}, trace=f"00-{TRACE_ID}-00f067aa0ba902b7-00", trace_state=b"k=v")
     left_ms, trace, *rest = answer.data.decode().split()
     check(answer.status == OK and 0 < int(left_ms) < 20_000 and trace[3:35] == TRACE_ID and rest == ["k=v", "secret", "Welcome!"], answer)
 
 
-def code_comes_back(client, _):
+@case
+def code_comes_back(client):
     answer = client.call("welcome", b"fail")
     check(answer == Answer(ERROR, "NOT_FOUND", b"greet: nobody"), answer)
 
 
+@case
 def cancellation_arrives(client, last):
     """Without a parent, the last call would wait for 30 s. This only measures how much sooner it ends."""
     took_ms = []
@@ -51,6 +79,7 @@ def cancellation_arrives(client, last):
     print(f"# the last service saw the cancellation after {statistics.median(took_ms):.1f} ms, at most {max(took_ms):.1f} ms")
 
 
+@case
 def deadline_arrives(client, last):
     """A call that is late before it reaches the last service shows nothing, so the next one has more time."""
     for timeout_ms in 1000, 4000, 16_000:
@@ -64,18 +93,5 @@ def deadline_arrives(client, last):
     check(answer.status == TIMEOUT and last.readline() == "waits\n" and int(last.readline()) - began_ns < 29e9, answer)
 
 
-def main():
-    with World() as world, contextlib.ExitStack() as stack:
-        node = world.add("node")
-        node.start()
-        world.place().move_in()
-        certs = Path(world.certs)
-        env = {**os.environ, "RPCNET_APP_SOCKET": f"{node.directory}/run/app.sock", "RPCNET_CA": str(certs / "node.crt")}
-        stack.callback((last := subprocess.Popen([f"{BUILD}/tests/system/last-service"], env=env, stdout=subprocess.PIPE, text=True)).kill)
-        stack.callback(node.place.popen(f"{BUILD}/examples/example-gateway", "localhost", env=env).kill)
-        stack.callback((client := Client(node.addr, ca=certs / "node.crt")).close)
-        until(lambda: client.call("welcome", b"tell").status == OK, PATIENCE_S, "both services answer")
-        return not all([report(case.__name__, case, client, last.stdout) for case in (context_arrives, code_comes_back, cancellation_arrives, deadline_arrives)])
-
-
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

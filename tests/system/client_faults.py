@@ -21,18 +21,18 @@ import collections
 import concurrent.futures
 import contextlib
 import ctypes
+import functools
 import itertools
 import json
 import os
 import re
 import resource
 import sys
-import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import choose, note, report  # noqa: E402
-from nodes import BUILD, LONG, PATIENCE_S, PORT, Failed, World, check, run, timely, until  # noqa: E402
+from cases import case, fixture, long_case, main, note  # noqa: E402
+from nodes import BUILD, LONG, PATIENCE_S, PORT, Failed, check, run, timely, until  # noqa: E402
 from with_library import rpcnet  # noqa: E402
 
 APP = ctypes.CDLL(f"{BUILD}/sdk/app/librpcnet-app.so.0")
@@ -248,6 +248,34 @@ class Rig:
             service.runs.clear()
 
 
+@fixture(scope="module")
+def rig(shared_world, loop):
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    os.unshare(os.CLONE_NEWNS)  # for a resolv.conf that only this program sees
+    run("mount", "--make-rprivate", "/")
+    yield (made := Rig(shared_world))
+    made.name_server.kill()
+
+
+def verified(fault, rounds=10 if LONG else 1):
+    """Plays a fault, and checks after each round what has to hold for all calls."""
+    @functools.wraps(fault)
+    async def play(rig):
+        for service in rig.services:  # a case that has failed may have left its node dead, or cut off
+            if service.node.process.poll() is not None:
+                await service.start()
+            service.node.place.mend()
+        for _ in range(rounds):
+            try:
+                note(f"{await fault(rig)}; {rig.verify()}")
+            finally:
+                rig.clear()
+
+    return play
+
+
+@case
+@verified
 async def loss(rig):
     """A tenth of all packets is lost, from the handshakes on. No call fails, and none runs twice."""
     bridge = rig.world.bridge
@@ -265,6 +293,8 @@ async def loss(rig):
     return f"{dropped} packets lost"
 
 
+@case
+@verified
 async def storm(rig, count=200):
     """The node dies with two calls of each client. The marked call is repeated, and the other fails."""
     async with rig.load(count):
@@ -274,6 +304,8 @@ async def storm(rig, count=200):
     return f"{count} clients are back after {took:.1f} s"
 
 
+@case
+@verified
 async def budget(rig, count=250):
     """The node dies with many marked calls of each client. A loss spends no retry budget, so each is repeated once."""
     clients = [rig.client() for _ in WAYS]
@@ -300,40 +332,19 @@ async def move(rig, end, limit_s):
     return f"the clients have moved after {took:.1f} s"
 
 
+@case
+@verified
 async def name_moves(rig):
     """The name gets another address, and the old node drains. The clients follow."""
     return await move(rig, lambda node: node.stop(), 30)
 
 
+@long_case
+@functools.partial(verified, rounds=1)
 async def name_moves_after_power_loss(rig):
     """The same, but the old node only falls silent."""
     return await move(rig, lambda node: (node.place.cut(), node.kill()), 60)
 
 
-def passes(case, rig, runner):
-    began = time.monotonic()
-    passed = report(f"client faults: {case.__name__}", lambda: note(f"{runner.run(case(rig))}; {rig.verify()}; {time.monotonic() - began:.1f} s"), logs=rig.world.logs)
-    rig.clear()
-    for service in [] if passed else rig.services:  # the case may have left its node dead, or cut off
-        service.node.end()
-        runner.run(service.start())
-    return passed
-
-
-def main():
-    quick = [loss, storm, budget, name_moves]
-    cases = choose(quick, [name_moves_after_power_loss])
-    if LONG:
-        cases = cases * 10 + [name_moves_after_power_loss] * (cases == quick)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    os.unshare(os.CLONE_NEWNS)  # for a resolv.conf that only this program sees
-    run("mount", "--make-rprivate", "/")
-    with World() as world, asyncio.Runner() as runner:
-        rig = Rig(world)
-        try:
-            return not all([passes(case, rig, runner) for case in cases])
-        finally:
-            rig.name_server.kill()
-
-
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

@@ -2,9 +2,9 @@
 """usage: tests/system/client_routine.py [--long] [CASE...]
 
 Programs that use librpcnet meet routine events: slow readers, restarts, and calls that fail. There are
-two directors and two workers, with default settings.
+two directors and two workers.
 
---long: 500 streams for each reader instead of one, and the cases that take long.
+--long: 500 streams for each reader instead of one, the default timeouts, and the cases that take long.
 
 Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
 
@@ -17,12 +17,12 @@ import random
 import subprocess
 import sys
 import threading
-import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import choose, note, report
-from nodes import BUILD, LONG, PATIENCE_S, Failed, World, check, run, until
+from cases import case, fixture, long_case, main
+from fleet import Fleet
+from nodes import BUILD, LONG, PATIENCE_S, TIMED, Failed, check, run, until
 from with_library import rpcnet
 
 CALL = f"{BUILD}/tools/rpcnet-call"
@@ -30,30 +30,27 @@ CTL = [f"{BUILD}/tools/rpcnetctl", "call", "--server-name", "localhost", "--to"]
 ERROR = 1
 
 
-class Rig:
+@fixture(scope="module")
+def rig(shared_world):
     """The cluster. This process is in a place beside it."""
-
-    def __init__(self, world):
-        self.directors = [world.add(f"director{i}", limits=None) for i in (1, 2)]
-        self.workers = [world.add(f"worker{i}", limits=None) for i in (1, 2)]
-        self.nodes, seeds = self.directors + self.workers, [d.addr for d in self.directors]
-        routes = [{"method": m, "tags": {"role": "worker"}} for m in ("reverse", "count_stream")]
-        lonely = [{"method": "lonely", "tags": {"role": "nobody"}}]
-        self.lonely = world.add("lonely", cluster={"enabled": True}, director={"enabled": True, "routes": lonely, "grace": "10ms"})
-        for node in self.directors:
-            node.configure(director={"enabled": True, "routes": routes})
-        for node in self.nodes:
-            role = "worker" if node in self.workers else "director"
-            node.configure(cluster={"enabled": True, "seeds": [s for s in seeds if s != node.addr], "tags": {"role": role}})
-        world.start()
-        world.place().move_in()
-        os.environ["RPCNET_CA"] = f"{world.certs}/node.crt"
-        self.settle()
-
-    def settle(self):
-        until(lambda: all(d.sees(w, "alive") for d in self.directors for w in self.workers), PATIENCE_S, "each director knows each worker")
+    routes = [{"method": m, "tags": {"role": "worker"}} for m in ("reverse", "count_stream")]
+    with Fleet(shared_world, routes, patient=not TIMED, limits=None) as fleet:
+        for _ in range(2):
+            fleet.add_director()
+            fleet.add_worker()
+        shared_world.place().move_in()
+        yield fleet.start()
 
 
+@fixture(scope="module")
+def lonely(rig):
+    """A director without workers."""
+    routes = [{"method": "lonely", "tags": {"role": "nobody"}}]
+    (node := rig.world.add("lonely", cluster={"enabled": True}, director={"enabled": True, "routes": routes, "grace": "10ms"})).start()
+    return node
+
+
+@case
 def slow_readers(rig):
     """Streams of 4 MB in each way of use, directly and through a director: none is short."""
     count, servers = 500 if LONG else 1, {"directly": rig.workers[0], "through a director": rig.directors[0]}
@@ -61,7 +58,7 @@ def slow_readers(rig):
                for way in ("blocking", "loop", "thread") for how, node in servers.items()}
     said = {name: reader.communicate()[0].strip() for name, reader in readers.items()}
     check(set(said.values()) == {f"{count} of {count} whole"}, said)
-    return said
+    return str(said)
 
 
 def shell(*command, **options):
@@ -80,8 +77,9 @@ def on_terminal(*command):
         os.close(theirs)
 
 
-def failures_reach_the_shell(rig):
-    worker, director = rig.workers[0].addr, rig.lonely.addr
+@case
+def failures_reach_the_shell(rig, lonely):
+    worker, director = rig.workers[0].addr, lonely.addr
     for words, out in (([worker, "no_such", "x"], b""), ([director, "lonely", "x"], b""), ([worker, "err_stream", "a", "ERR", "b"], b"a\nb\n")):
         got = shell(CALL, "--stream", *words)
         check(got[:2] == (1, out) and got[2].count(b"Error processing request") == 1, f"{words}: {got}")
@@ -96,6 +94,7 @@ def failures_reach_the_shell(rig):
     return "each has status 1"
 
 
+@case
 def escapes_reach_no_terminal(rig):
     text, shown = "é\x1b[2J\u009b", "é\\x1b[2J\\xc2\\x9b".encode()
     for command in ([CALL, rig.workers[0].addr], [*CTL, rig.workers[0].addr]):
@@ -108,9 +107,10 @@ def escapes_reach_no_terminal(rig):
     return "a pipe gets them unchanged"
 
 
-def refusals_have_not_run(rig):
+@case
+def refusals_have_not_run(rig, lonely):
     """The method `fail` is a handler that answers with a director's words."""
-    for node, method, params, words, ran in ((rig.lonely, "lonely", b"", "No workers available", False),
+    for node, method, params, words, ran in ((lonely, "lonely", b"", "No workers available", False),
                                              (rig.workers[0], "no_such", b"", "Unknown method: no_such", False),
                                              (rig.workers[0], "fail", b"No workers available", "available (said by the handler)", True)):
         with rpcnet.Client(node.addr, server_name="localhost") as client:
@@ -121,6 +121,7 @@ def refusals_have_not_run(rig):
     return "only the node is believed"
 
 
+@long_case
 def a_new_address_of_the_client_breaks_no_stream(rig):
     """The client's socket is connected, and so it is bound to the old address."""
     run("ip", "address", "add", "10.88.7.1/32", "dev", "eth0")
@@ -134,9 +135,11 @@ def a_new_address_of_the_client_breaks_no_stream(rig):
     return "the connection has moved"
 
 
+@long_case
 def rolling_restarts(rig, rounds=20, clients=24):
     """Each node is stopped and started in turn, under blocking clients that call 0.01 to 10 s apart.
     Their method is not marked as idempotent. No call fails."""
+    nodes = rig.directors + rig.workers
     over, outcomes = threading.Event(), [collections.Counter() for _ in range(clients)]
 
     def caller(number):
@@ -154,34 +157,18 @@ def rolling_restarts(rig, rounds=20, clients=24):
     for thread in threads:
         thread.start()
     try:
-        for node in rig.nodes * rounds:
+        for node in nodes * rounds:
             check(node.stop() == 0, f"{node.name} has not ended well")
             node.start()
-            rig.settle()
+            until(lambda: all(d.sees(w, "alive") for d in rig.directors for w in rig.workers), PATIENCE_S, "each director knows each worker")
     finally:
         over.set()
         for thread in threads:
             thread.join()
     total = sum(outcomes, collections.Counter())
     check(set(total) == {"ok"}, dict(total))
-    return f"{total['ok']} calls, {rounds * len(rig.nodes)} restarts, none failed"
+    return f"{total['ok']} calls, {rounds * len(nodes)} restarts, none failed"
 
 
-def passes(case, rig, world):
-    def timed():
-        began = time.monotonic()
-        note(f"{case(rig)}; {time.monotonic() - began:.1f} s")
-
-    return report(f"client routine: {case.__name__}", timed, logs=world.logs)
-
-
-def main():
-    quick = [slow_readers, failures_reach_the_shell, escapes_reach_no_terminal, refusals_have_not_run]
-    every = [*quick, a_new_address_of_the_client_breaks_no_stream, rolling_restarts]
-    cases = choose(every if LONG else quick, every)
-    with World() as world:
-        rig = Rig(world)
-        return not all([passes(case, rig, world) for case in cases])
-
-
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

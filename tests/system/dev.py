@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""usage: tests/system/dev.py [CASE...]
+"""usage: tests/system/dev.py [--jobs N] [CASE...]
 
 rpcnetd --dev, and how its user's programs find it and trust it. Each case has a network namespace
 of its own, and users without root or capabilities.
@@ -15,16 +15,16 @@ import signal
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Iterator
 from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import choose, report
-from entry import ROOT, enter
+from cases import case, fixture, main
+from entry import ROOT
 from nodes import BUILD, PATIENCE_S, Namespace, check, run, until
-from toolchain import install, side_by_side
+from toolchain import install
 
 OUTSIDE = "192.0.2.1"
 REFUSED = "the server's certificate is not accepted"
@@ -33,9 +33,9 @@ UIDS = itertools.count(61000 + os.getpid() % 100 * 20)
 
 
 class Machine(ExitStack):
-    def __init__(self) -> None:
+    def __init__(self, work: Path) -> None:
         super().__init__()
-        self.work = Path(self.enter_context(tempfile.TemporaryDirectory(dir="/tmp")))
+        self.work = work
         self.work.chmod(0o1777)
         self.net = Namespace()
         self.callback(self.net.end)
@@ -48,7 +48,7 @@ class Machine(ExitStack):
                 os.killpg(process.pid, signal.SIGKILL)
             process.wait()
 
-        with tempfile.NamedTemporaryFile(dir=self.work, delete=False) as log:
+        with tempfile.NamedTemporaryFile(dir=self.work, suffix=".log", delete=False) as log:
             process = subprocess.Popen([*self.net.enter, *command], cwd=self.work, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
         self.callback(end)
         return process, Path(log.name)
@@ -92,11 +92,34 @@ class User:
         return process, printed()
 
 
+@fixture(scope="module")
+def installed() -> Iterator[None]:
+    tempfile.tempdir = "/tmp"  # other users may be unable to read the tree, or TMPDIR
+    with tempfile.TemporaryDirectory() as root:
+        os.chmod(root, 0o755)
+        os.umask(0o022)
+        install(root)
+        yield
+
+
+@fixture(scope="module", autouse=True)
+def examples(installed: None) -> None:
+    for program in "examples/example-hello", "tests/system/dev_sessions":
+        shutil.copy(f"{BUILD}/{program}", os.environ["PATH"].split(":")[0])
+
+
+@fixture
+def machine(installed: None, work: Path) -> Iterator[Machine]:
+    with Machine(work) as made:
+        yield made
+
+
 def stop(node: subprocess.Popen[bytes]) -> None:
     node.terminate()
     check(node.wait(PATIENCE_S) == 0, f"the node ended with {node.returncode}")
 
 
+@case
 def first_call(machine: Machine) -> None:
     """a user without a home starts a node, and all programs find it"""
     ada = User(machine)
@@ -122,6 +145,7 @@ def first_call(machine: Machine) -> None:
     ada.awaits("rpcnet-call localhost:8080 greet Ada", "Hello, Ada!")
 
 
+@case
 def trust(machine: Machine) -> None:
     """the certificate is trusted only by its user, at loopback, and from private directories"""
     ada, bob = User(machine, HOME="ada"), User(machine)
@@ -150,6 +174,7 @@ def trust(machine: Machine) -> None:
     ada.sees(f"dev_sessions {OUTSIDE}", REFUSED)
 
 
+@case
 def certificate(machine: Machine) -> None:
     """the certificate is made once, and again if it is old or damaged, or its key is exposed"""
     ada = User(machine, XDG_STATE_HOME="it's ${my} #state", XDG_RUNTIME_DIR="run: é")
@@ -167,6 +192,7 @@ def certificate(machine: Machine) -> None:
         stop(node)
 
 
+@case
 def odd_machine(machine: Machine) -> None:
     """it works without IPv6 and without CAs, and avoids directories that are not private"""
     machine.net.ip("address del ::1/128 dev lo")
@@ -184,6 +210,7 @@ def odd_machine(machine: Machine) -> None:
     User(machine).sees("rpcnet-call --verify localhost:8090 reverse hello", REFUSED, 1)
 
 
+@case
 def cluster(machine: Machine) -> None:
     """a director and two workers that start at once form a cluster"""
     ada = User(machine)
@@ -213,6 +240,7 @@ def command_line(pid: str | int | None) -> bytes:
         return b""
 
 
+@case
 def gateway_life(machine: Machine) -> None:
     """the gateway outlasts an upgrade, comes back with its options, and ends with the node"""
     ada, call = User(machine), f"{POST} hello http://localhost:8080/reverse"
@@ -236,6 +264,7 @@ def gateway_life(machine: Machine) -> None:
         ada.sees(call, "olleh")
 
 
+@case
 def moved_link(machine: Machine) -> None:
     """an upgrade follows the links by which the node was started, and takes all programs from one release"""
     ada, work, installed = User(machine), machine.work, Path(shutil.which("rpcnetd")).parents[1]
@@ -257,6 +286,7 @@ def moved_link(machine: Machine) -> None:
     ada.sees("rpcnet-call localhost:8080 reverse hello", "olleh")
 
 
+@case
 def gateway_of_root(machine: Machine) -> None:
     """root's gateway gives up root, and follows a renewed certificate"""
     ada, call = User(machine), f"{POST} hello http://localhost:8080/reverse"
@@ -278,6 +308,7 @@ def gateway_of_root(machine: Machine) -> None:
     check(gateway_of(node) == first, "the gateway was restarted")
 
 
+@case
 def without_gateway(machine: Machine) -> None:
     """the node serves if the gateway's port is taken, or the gateway is off, missing or failing"""
     ada = User(machine)
@@ -305,6 +336,7 @@ def without_gateway(machine: Machine) -> None:
     ada.sees("rpcnet-call localhost:8084 reverse hello", "olleh")
 
 
+@case
 def mistakes(machine: Machine) -> None:
     """a wrong command line names its mistake, and without a node, programs say how to start one"""
     ada = User(machine)
@@ -319,6 +351,7 @@ def mistakes(machine: Machine) -> None:
     ada.sees("rpcnetd --dev --listen 192.0.2.2:8080", "cannot serve at 192.0.2.2:8080", 1)
 
 
+@case
 def quickstart(machine: Machine) -> None:
     """the commands of the quickstart print what it says"""
     # tools/shell, and in it rpcnetd, rpcnet-call, curl, cc, pkg-config, ./hello, rpcnetctl, rpcnet-bench, kill, jobs and wait.
@@ -336,22 +369,5 @@ def quickstart(machine: Machine) -> None:
     check(process.returncode == 0 and len(blocks) > 5 and all(says in printed for _, says in blocks), printed)
 
 
-def on_a_machine(case: Callable[[Machine], None]) -> None:
-    with Machine() as machine:
-        case(machine)
-
-
-def main() -> int:
-    enter()
-    cases = choose([quickstart, cluster, first_call, trust, certificate, odd_machine, gateway_life, moved_link, gateway_of_root, without_gateway, mistakes])
-    with tempfile.TemporaryDirectory(dir="/tmp") as work:  # other users may be unable to read the tree
-        os.chmod(work, 0o755)
-        os.umask(0o022)
-        install(work)
-        for program in "examples/example-hello", "tests/system/dev_sessions":
-            shutil.copy(f"{BUILD}/{program}", os.environ["PATH"].split(":")[0])
-        return not all(side_by_side(*(partial(report, case.__doc__, on_a_machine, case) for case in cases)))
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(__doc__))

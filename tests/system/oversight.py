@@ -25,8 +25,9 @@ enter()
 import quic_peer  # noqa: E402
 from busy import one_place  # noqa: E402
 from collector import Collector, call_with, metadata, sized, trace  # noqa: E402
-from cases import choose, report  # noqa: E402
-from nodes import BUILD, LONG, PATIENCE_S, PORT, TIMED, World, check, run, until  # noqa: E402
+from cases import case, fixture, main  # noqa: E402
+from fleet import Fleet  # noqa: E402
+from nodes import BUILD, LONG, PATIENCE_S, PORT, TIMED, check, run, until  # noqa: E402
 
 RATE, BURST = 100, 300
 NASTY = 'a"b\\c\nd\x1b[2J\u202e'
@@ -90,25 +91,23 @@ class Log:
 
 class Scene:
     def __init__(self, world):
+        fleet = Fleet(world, ["ech*", "binary_echo", "fail", "sleep", "add"], tracing=TRACING)
         self.world, self.place = world, world.place()
         for name in ("director", "alice", "bob"):
             self.make_certificate(name)
         ca = Path(world.work, "ca.crt")
-        ca.write_text("".join(Path(world.work, f"{name}.tls/node.crt").read_text() for name in ("director", "alice", "bob")) + Path(world.certs, "node.crt").read_text())
+        ca.write_text("".join(Path(world.work, f"{name}.tls/node.crt").read_text() for name in ("director", "alice", "bob")) + Path(fleet.ca).read_text())
         director = "spiffe://example.org/director"
         rates = [{"method": method, "calls_per_second": RATE, "burst": BURST} for method in ("binary_echo", "reverse")]
-        self.director = world.add(
-            "director", lcores={"count": 2}, cluster={"enabled": True, "ca": str(ca)}, rpc={"rates": rates}, tracing=TRACING,
-            tls={"cert": f"{world.work}/director.tls/node.crt", "key": f"{world.work}/director.tls/node.key", "ca": str(ca)},
-            director={"enabled": True, "waiting": 16, "routes": [{"method": method} for method in ("ech*", "binary_echo", "fail", "sleep", "add")]})  # fmt: skip
-        self.worker = world.add(
-            "worker", cluster={"enabled": True, "ca": str(ca), "tags": {"role": "worker"}, "seeds": [self.director.addr]}, tls={"ca": str(ca)}, tracing=TRACING,
+        self.director = fleet.add_director(
+            "director", lcores={"count": 2}, cluster={"ca": str(ca)}, rpc={"rates": rates}, director={"waiting": 16},
+            tls={"cert": f"{world.work}/director.tls/node.crt", "key": f"{world.work}/director.tls/node.key", "ca": str(ca)})  # fmt: skip
+        self.worker = fleet.add_worker(
+            name="worker", cluster={"ca": str(ca)}, tls={"ca": str(ca)},
             rpc={"trusted_directors": [director], "access": [{"method": "add", "clients": [director], "callers": ["spiffe://example.org/alice"]},
                                                              *({"method": method, "clients": []} for method in ("Admin.*", "echo-denied-*"))]})  # fmt: skip
         self.ca, self.collectors = ca, {node: Collector(node.place) for node in (self.director, self.worker)}
-        for node in (self.director, self.worker):
-            node.launch()
-        until(lambda: self.director.try_ask("workers", "echo").get("workers"), PATIENCE_S, "the director knows its worker")
+        fleet.start()
         self.place.move_in()
 
     def make_certificate(self, name):
@@ -137,6 +136,12 @@ class Scene:
         return found[0][1]
 
 
+@fixture(scope="module")
+def scene(shared_world, loop):
+    load_opentelemetry()
+    return Scene(shared_world)
+
+
 def attributes(of):
     return {a.key: getattr(a.value, a.value.WhichOneof("value")) for a in of.attributes}
 
@@ -157,6 +162,7 @@ def has(fields, **wanted):
 # ---- cases ----
 
 
+@case
 async def spans_form_one_tree(scene):
     from opentelemetry.sdk.trace import TracerProvider
     from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
@@ -180,6 +186,116 @@ async def spans_form_one_tree(scene):
     check(not any(c.has(b"top secret") for c in scene.collectors.values()), "metadata that is not named was exported")
 
 
+@case
+async def the_log_shows_each_call_as_text(scene):
+    alice, old = await scene.connect("alice"), await scene.connect("bob", alpn="h3")
+    async with Log(scene.worker, "--json") as behind, Log(scene.director, "--errors") as errors, Log(scene.director, "--json", "--slow", "0.2s") as slow:
+        await call_with(alice, metadata("tenant", NASTY.encode()) + metadata("token", b"top secret"), "fail", NASTY.encode())
+        await call_with(alice, b"", NASTY)
+        await old.call("sleep", (200).to_bytes(8, "little"))
+        await old.stream("echo_stream", [b"abc"]).rest()
+        failed, slept, streamed = await behind.calls(3)
+        has(failed, method="fail", code="UNKNOWN", name="spiffe://example.org/alice", request_bytes=len(NASTY.encode()))
+        check(failed["metadata"] == {"tenant": NASTY} and failed["caller"].startswith(scene.place.ip4) and failed["via"].startswith(scene.director.place.ip4), failed)
+        has(slept, method="sleep", code="OK", name="spiffe://example.org/bob")
+        has(streamed, method="echo_stream", kind="stream", code="OK")
+        check(slept["took_us"] >= 199_000 and abs(datetime.fromisoformat(slept["time"]).timestamp() - time.time()) < 10 * PATIENCE_S, slept)
+        await soon(lambda: b'"sleep"' in slow.path.read_bytes() and len(errors.lines()) >= 2, errors.lines)
+        check(all(call["took_us"] >= 200_000 for call in await slow.calls(1)), slow.lines())
+    shown = b'"a\\"b\\\\c\\nd\\x1b[2J\\xe2\\x80\\xae"'
+    first, second = errors.lines()
+    check(b" UNKNOWN fail " in first and b"metadata.tenant=" + shown in first and f"worker={scene.worker.addr}".encode() in first, first)
+    check(b" UNIMPLEMENTED " + shown in second, second)
+    for log in (behind, errors, slow):
+        check(all(0x20 <= byte < 0x7F for line in log.lines() for byte in line) and b"top secret" not in log.path.read_bytes(), log.lines())
+    await soon(lambda: scene.director.total("records", "listening") == 0, "the lcores stop recording")
+
+
+@case
+async def a_worker_judges_the_first_caller(scene):
+    numbers = bytes(16)
+    alice, bob, direct = await scene.connect("alice"), await scene.connect("bob"), await scene.connect("alice", scene.worker)
+    async with Log(scene.worker, "--json", "--errors") as log:
+        codes = [(await call_with(peer, b"", "add", numbers))[0] for peer in (alice, bob, direct)]
+        check(codes == [OK, PERMISSION_DENIED, PERMISSION_DENIED], codes)
+        has((await log.calls(2))[0], method="add", code="PERMISSION_DENIED", name="spiffe://example.org/bob")
+    for table, name in (("methods", "add"), ("workers", scene.worker.id)):
+
+        def row(table=table, name=name):
+            return next((row for row in scene.director.ask("status")[table] if row["name"] == name and row.get("kind") != "unary"), {"codes": {}})
+
+        await soon(lambda: row()["codes"].get("PERMISSION_DENIED") == 1, row)
+        check(row()["failures"] == row()["errors"] - 1, row())
+
+
+@case
+async def one_client_is_held_to_its_rate(scene):
+    """binary_echo is forwarded, and called on both lcores. reverse is the director's own, and called on one."""
+    node, tls, bob = scene.director, f"{scene.world.work}/alice.tls", await scene.connect("bob")
+
+    def press(method, connections):
+        command = [f"{BUILD}/tools/bench/rpcnet-bench", "load", node.addr, "--method", method, "--connections", connections, "--rate", 8 * RATE,
+                   "--duration", 2, "--warmup", 0, "--spin", 0, "--cert", f"{tls}/node.crt", "--key", f"{tls}/node.key"]  # fmt: skip
+        return subprocess.Popen(list(map(str, command)), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+    async with Log(node, "--json") as log:
+        began, clients = time.monotonic(), [press("binary_echo", 24), press("reverse", 1)]
+        await soon(lambda: node.total("rates", "refused") > 0, "a call is refused")
+        for method in ("binary_echo", "reverse") * 10:
+            check(await call_with(bob, b"", method, b"x") == (OK, b"x"), "another client is refused")
+        await soon(lambda: all(client.poll() is not None for client in clients), "the clients end")
+        most = BURST + RATE * (time.monotonic() - began)
+        await asyncio.to_thread(node.await_counters)
+        calls = await log.calls(node.total("rates", "admitted") + node.total("rates", "refused"))
+    for method, lcores in (("binary_echo", 2), ("reverse", 1)):
+        own = [call for call in calls if call["method"] == method and call["name"].endswith("alice")]
+        times = sorted(datetime.fromisoformat(call["time"]).timestamp() for call in own)
+        refused = sum(call["code"] == "RESOURCE_EXHAUSTED" for call in own)
+        # A pause after the first calls fills the bucket again. So count from the last call that found it full.
+        first = min(range(len(times[:BURST])), key=lambda i, t=times: i - RATE * (t[i] - t[0]))
+        rate = (len(own) - first - refused - BURST) / (times[-1] - times[first])
+        print(f"# {method} on {lcores} of 2 lcores: {refused} of {len(own)} calls refused; {rate:.1f} a second passed beyond the burst, of {RATE}")
+        check(len({call["lcore"] for call in own}) == lcores and 0.95 * BURST < len(own) - refused < 1.05 * most, f"{method}: {len(own) - refused} calls passed")
+        check(not TIMED or abs(rate / RATE - 1) < 0.05, f"{method}: {rate} a second")
+
+
+@case
+async def a_queue_shows_everywhere(scene: Scene) -> None:
+    """One job holds the only place. Calls behind it wait, expire or are refused."""
+    director, worker, alice = scene.director, scene.worker, await scene.connect("alice")
+    late, refused = os.urandom(16), os.urandom(16)
+
+    def begin(fields: bytes = b"") -> quic_peer.Stream:
+        stream = quic_peer.Stream(alice)
+        stream.send(sized(fields) + quic_peer.request(1, "echo_job", b"1"))
+        return stream
+
+    with one_place(worker, "echo_job", 3600):
+        async with Log(director, "--json", "--errors") as log:
+            begin()
+            await soon(lambda: "1 of 1 in use" in worker.ctl("status"), "the place is taken")
+            failures, first = worker.ask("status")["calls"]["failures"], begin(sampled(late))
+            await soon(lambda: "1 calls wait" in director.ctl("status"), "a call waits")
+            alice._quic.stop_stream(first.id, 4)  # as a caller whose time is over
+            alice.transmit()
+            has(line := (await log.calls(1))[0], code="DEADLINE_EXCEEDED", not_run=True)
+            check(0 < attributes(await scene.span_of(director, late))["rpcnet.waited_us"] == int(line["waited_us"]), line)
+            for _ in range(20):
+                begin()
+            await log.calls(2)
+            begin(sampled(refused))
+            span = await scene.span_of(director, refused)
+            check(span.status.code == span.status.STATUS_CODE_ERROR and "director.waiting" in span.status.message, span)
+            await soon(lambda: (calls := director.ask("status")["calls"])["waiting"] + calls["refused"] == 21, "each call waits or is refused")
+            await asyncio.to_thread(director.await_counters)
+            check(director.total("forward", "errors_expired") == 1 and worker.ask("status")["calls"]["failures"] == failures, "the wrong node has counted")
+            check("queued  wait" in (top := director.ctl("top", "--once")), top)
+            check("runs 1 at once" in (apps := worker.ctl("apps")), apps)
+        alice.close()
+        await soon(lambda: director.ask("status")["calls"]["waiting"] == 0, "no call waits")
+
+
+@case
 async def spans_follow_the_conventions_and_name_no_made_up_method(scene):
     from opentelemetry.semconv.attributes import rpc_attributes as rpc
     from opentelemetry.semconv.attributes.error_attributes import ERROR_TYPE
@@ -202,6 +318,7 @@ async def spans_follow_the_conventions_and_name_no_made_up_method(scene):
         check(span.name == (method if exists else "other") and {key: attributes(span).get(key) for key in wanted} == wanted, span)
 
 
+@case
 async def spans_outlast_the_collector(scene):
     """It is away under 100 spans a second: for 60 s with --long, and otherwise for four requests."""
     node, away_s = scene.worker, 60 if LONG else 0
@@ -223,6 +340,7 @@ async def spans_outlast_the_collector(scene):
     print(f"# all {len(sent)} spans of {took_s:.0f} s arrived, in {len(scene.collectors[node].bodies)} requests")
 
 
+@case
 async def the_variables_of_opentelemetry_count(scene):
     node = scene.world.add("hosted", tls={"ca": str(scene.ca)})
     scene.collectors[node] = collector = Collector(node.place)
@@ -240,6 +358,7 @@ async def the_variables_of_opentelemetry_count(scene):
     node.end()
 
 
+@case
 async def spans_that_cannot_be_delivered_are_counted(scene):
     from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceResponse
 
@@ -283,30 +402,16 @@ async def spans_that_cannot_be_delivered_are_counted(scene):
     await ten_calls(10, 0)
 
 
-async def the_log_shows_each_call_as_text(scene):
-    alice, old = await scene.connect("alice"), await scene.connect("bob", alpn="h3")
-    async with Log(scene.worker, "--json") as behind, Log(scene.director, "--errors") as errors, Log(scene.director, "--json", "--slow", "0.2s") as slow:
-        await call_with(alice, metadata("tenant", NASTY.encode()) + metadata("token", b"top secret"), "fail", NASTY.encode())
-        await call_with(alice, b"", NASTY)
-        await old.call("sleep", (200).to_bytes(8, "little"))
-        await old.stream("echo_stream", [b"abc"]).rest()
-        failed, slept, streamed = await behind.calls(3)
-        has(failed, method="fail", code="UNKNOWN", name="spiffe://example.org/alice", request_bytes=len(NASTY.encode()))
-        check(failed["metadata"] == {"tenant": NASTY} and failed["caller"].startswith(scene.place.ip4) and failed["via"].startswith(scene.director.place.ip4), failed)
-        has(slept, method="sleep", code="OK", name="spiffe://example.org/bob")
-        has(streamed, method="echo_stream", kind="stream", code="OK")
-        check(slept["took_us"] >= 199_000 and abs(datetime.fromisoformat(slept["time"]).timestamp() - time.time()) < 10 * PATIENCE_S, slept)
-        await soon(lambda: b'"sleep"' in slow.path.read_bytes() and len(errors.lines()) >= 2, errors.lines)
-        check(all(call["took_us"] >= 200_000 for call in await slow.calls(1)), slow.lines())
-    shown = b'"a\\"b\\\\c\\nd\\x1b[2J\\xe2\\x80\\xae"'
-    first, second = errors.lines()
-    check(b" UNKNOWN fail " in first and b"metadata.tenant=" + shown in first and f"worker={scene.worker.addr}".encode() in first, first)
-    check(b" UNIMPLEMENTED " + shown in second, second)
-    for log in (behind, errors, slow):
-        check(all(0x20 <= byte < 0x7F for line in log.lines() for byte in line) and b"top secret" not in log.path.read_bytes(), log.lines())
-    await soon(lambda: scene.director.total("records", "listening") == 0, "the lcores stop recording")
+@case
+async def a_fifth_reader_is_refused(scene):
+    node = scene.worker
+    async with Log(node, "--errors"), Log(node, "--slow", "1s"), Log(node, "--slow", "2s"), Log(node, "--slow", "3s"):
+        fifth = subprocess.run(Log(node).command, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        check(fifth.returncode == 1 and "has 4 readers already" in fifth.stderr, fifth)
+    await soon(lambda: node.total("records", "listening") == 0, "the lcores stop recording")
 
 
+@case
 async def a_reader_that_falls_behind_is_told_what_it_lost(scene):
     node = scene.worker
 
@@ -328,107 +433,5 @@ async def a_reader_that_falls_behind_is_told_what_it_lost(scene):
         await soon(lambda: accounted() == node.total("rpc", "requests") - before, lambda: f"{accounted()} of {node.total('rpc', 'requests') - before}")
 
 
-async def a_fifth_reader_is_refused(scene):
-    node = scene.worker
-    async with Log(node, "--errors"), Log(node, "--slow", "1s"), Log(node, "--slow", "2s"), Log(node, "--slow", "3s"):
-        fifth = subprocess.run(Log(node).command, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
-        check(fifth.returncode == 1 and "has 4 readers already" in fifth.stderr, fifth)
-    await soon(lambda: node.total("records", "listening") == 0, "the lcores stop recording")
-
-
-async def a_worker_judges_the_first_caller(scene):
-    numbers = bytes(16)
-    alice, bob, direct = await scene.connect("alice"), await scene.connect("bob"), await scene.connect("alice", scene.worker)
-    async with Log(scene.worker, "--json", "--errors") as log:
-        codes = [(await call_with(peer, b"", "add", numbers))[0] for peer in (alice, bob, direct)]
-        check(codes == [OK, PERMISSION_DENIED, PERMISSION_DENIED], codes)
-        has((await log.calls(2))[0], method="add", code="PERMISSION_DENIED", name="spiffe://example.org/bob")
-    for table, name in (("methods", "add"), ("workers", scene.worker.id)):
-
-        def row(table=table, name=name):
-            return next((row for row in scene.director.ask("status")[table] if row["name"] == name and row.get("kind") != "unary"), {"codes": {}})
-
-        await soon(lambda: row()["codes"].get("PERMISSION_DENIED") == 1, row)
-        check(row()["failures"] == row()["errors"] - 1, row())
-
-
-async def one_client_is_held_to_its_rate(scene):
-    """binary_echo is forwarded, and called on both lcores. reverse is the director's own, and called on one."""
-    node, tls, bob = scene.director, f"{scene.world.work}/alice.tls", await scene.connect("bob")
-
-    def press(method, connections):
-        command = [f"{BUILD}/tools/bench/rpcnet-bench", "load", node.addr, "--method", method, "--connections", connections, "--rate", 8 * RATE,
-                   "--duration", 2, "--warmup", 0, "--spin", 0, "--cert", f"{tls}/node.crt", "--key", f"{tls}/node.key"]  # fmt: skip
-        return subprocess.Popen(list(map(str, command)), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-
-    async with Log(node, "--json") as log:
-        began, clients = time.monotonic(), [press("binary_echo", 24), press("reverse", 1)]
-        await soon(lambda: node.total("rates", "refused") > 0, "a call is refused")
-        for method in ("binary_echo", "reverse") * 10:
-            check(await call_with(bob, b"", method, b"x") == (OK, b"x"), "another client is refused")
-        await soon(lambda: all(client.poll() is not None for client in clients), "the clients end")
-        most = BURST + RATE * (time.monotonic() - began)
-        await asyncio.to_thread(node.await_counters)
-        calls = await log.calls(node.total("rates", "admitted") + node.total("rates", "refused"))
-    for method, lcores in (("binary_echo", 2), ("reverse", 1)):
-        own = [call for call in calls if call["method"] == method and call["name"].endswith("alice")]
-        times = sorted(datetime.fromisoformat(call["time"]).timestamp() for call in own)
-        refused = sum(call["code"] == "RESOURCE_EXHAUSTED" for call in own)
-        # A pause after the first calls fills the bucket again. So count from the last call that found it full.
-        first = min(range(len(times[:BURST])), key=lambda i, t=times: i - RATE * (t[i] - t[0]))
-        rate = (len(own) - first - refused - BURST) / (times[-1] - times[first])
-        print(f"# {method} on {lcores} of 2 lcores: {refused} of {len(own)} calls refused; {rate:.1f} a second passed beyond the burst, of {RATE}")
-        check(len({call["lcore"] for call in own}) == lcores and 0.95 * BURST < len(own) - refused < 1.05 * most, f"{method}: {len(own) - refused} calls passed")
-        check(not TIMED or abs(rate / RATE - 1) < 0.05, f"{method}: {rate} a second")
-
-
-async def a_queue_shows_everywhere(scene: Scene) -> None:
-    """One job holds the only place. Calls behind it wait, expire or are refused."""
-    director, worker, alice = scene.director, scene.worker, await scene.connect("alice")
-    late, refused = os.urandom(16), os.urandom(16)
-
-    def begin(fields: bytes = b"") -> quic_peer.Stream:
-        stream = quic_peer.Stream(alice)
-        stream.send(sized(fields) + quic_peer.request(1, "echo_job", b"1"))
-        return stream
-
-    with one_place(worker, "echo_job", 3600):
-        async with Log(director, "--json", "--errors") as log:
-            begin()
-            await soon(lambda: "1 of 1 in use" in worker.ctl("status"), "the place is taken")
-            failures, first = worker.ask("status")["calls"]["failures"], begin(sampled(late))
-            await soon(lambda: "1 calls wait" in director.ctl("status"), "a call waits")
-            alice._quic.stop_stream(first.id, 4)  # as a caller whose time is over
-            alice.transmit()
-            has(line := (await log.calls(1))[0], code="DEADLINE_EXCEEDED", not_run=True)
-            check(0 < attributes(await scene.span_of(director, late))["rpcnet.waited_us"] == int(line["waited_us"]), line)
-            for _ in range(20):
-                begin()
-            await log.calls(2)
-            begin(sampled(refused))
-            span = await scene.span_of(director, refused)
-            check(span.status.code == span.status.STATUS_CODE_ERROR and "director.waiting" in span.status.message, span)
-            await soon(lambda: (calls := director.ask("status")["calls"])["waiting"] + calls["refused"] == 21, "each call waits or is refused")
-            await asyncio.to_thread(director.await_counters)
-            check(director.total("forward", "errors_expired") == 1 and worker.ask("status")["calls"]["failures"] == failures, "the wrong node has counted")
-            check("queued  wait" in (top := director.ctl("top", "--once")), top)
-            check("runs 1 at once" in (apps := worker.ctl("apps")), apps)
-        alice.close()
-        await soon(lambda: director.ask("status")["calls"]["waiting"] == 0, "no call waits")
-
-
-CASES = [spans_form_one_tree, the_log_shows_each_call_as_text, a_worker_judges_the_first_caller, one_client_is_held_to_its_rate,
-         a_queue_shows_everywhere, spans_follow_the_conventions_and_name_no_made_up_method, spans_outlast_the_collector,
-         spans_that_cannot_be_delivered_are_counted, the_variables_of_opentelemetry_count,
-         a_fifth_reader_is_refused, a_reader_that_falls_behind_is_told_what_it_lost]  # fmt: skip
-
-
-def main():
-    cases = choose(CASES)
-    load_opentelemetry()
-    with World() as world, asyncio.Runner() as runner:
-        scene = Scene(world)
-        return not all([report(case.__name__, runner.run, case(scene), logs=world.logs) for case in cases])
-
-
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

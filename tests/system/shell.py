@@ -16,15 +16,15 @@ import signal
 import struct
 import subprocess
 import sys
-import tempfile
 import time
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import choose, report
-from entry import ROOT, enter
-from nodes import PATIENCE_S, World, check, run, until
+from cases import case, fixture, main
+from entry import ROOT
+from fleet import Fleet
+from nodes import PATIENCE_S, check, run, until
 from toolchain import cc, generate, install, side_by_side
 
 KV = ["Kv.get(GetRequest) -> Result<Entry, KvError>", "Kv.put(PutRequest) -> Result<Entry, KvError>",
@@ -38,31 +38,26 @@ EVERYTHING = {
     "sparse": {"slots": [None, list(range(32))], "marks": [None, None]}}
 
 
-class Scene(ExitStack):
-    def __init__(self):
-        super().__init__()
-        certs = Path(self.enter_context(tempfile.TemporaryDirectory()), "tls")
-        run("tools/certs", "--ip", "10.88.0.4", certs)  # the address of the worker with applications
-        world = World(str(certs))
-        self.callback(world.close)
+class Scene(Fleet):
+    def __init__(self, world):
+        routes = [{"method": f"{service}.*", "tags": {"role": role}} for service, role in (("Kv", "apps"), ("Zoo", "plugins"), ("Gone", "none"), ("Many", "apps"))]
+        super().__init__(world, routes)
         self.work, self.caller = Path(world.work), world.place()
         self.cert = ["--cert", f"{world.certs}/node.crt", "--key", f"{world.certs}/node.key"]
         install(self.work)
-        routes = [{"method": f"{service}.*", "tags": {"role": role}} for service, role in (("Kv", "apps"), ("Zoo", "plugins"), ("Gone", "none"), ("Many", "apps"))]
-        tls = {"ca": f"{world.certs}/node.crt"}
-        self.director = world.add("director", tls=tls, cluster={"enabled": True, **tls}, director={"enabled": True, "routes": routes, "grace": "10ms"},
-                                  rpc={"access": [{"method": "Kv.put", "clients": ["dns:localhost"]}]})
-        member = {"enabled": True, **tls, "seeds": [self.director.addr]}
+        tls = {"ca": self.ca}
+        self.add_director("director", tls=tls, cluster=tls, director={"grace": "10ms"}, rpc={"access": [{"method": "Kv.put", "clients": ["dns:localhost"]}]})
         allowed = ["Kv.get", "Kv.put", "Kv.scan", "Greeting.*", "Liar.*", "Many.*"]  # no pattern has the describer of Kv
-        self.apps = world.add("apps", cluster={**member, "tags": {"role": "apps"}}, apps={"allow": [{"user": "root", "methods": allowed}]})
-        self.plugins = world.add("plugins", tls=tls, cluster={**member, "tags": {"role": "plugins"}},
-                                 rpc={"access": [{"method": "Zoo.hello", "clients": ["dns:localhost"]}]})
+        self.apps = self.add_worker(name="apps", tags={"role": "apps"}, cluster=tls, apps={"allow": [{"user": "root", "methods": allowed}]})
+        self.plugins = self.add_worker(name="plugins", tags={"role": "plugins"}, tls=tls, cluster=tls, rpc={"access": [{"method": "Zoo.hello", "clients": ["dns:localhost"]}]})
+
+    def set_up(self):
         self.build()
-        world.start()
+        self.world.start()
         self.socket = f"{self.apps.directory}/run/app.sock"
         self.lie({"request": "unit", "response": "unit"})
-        for command in [self.work / "kv-server"], [self.work / "greeting-server"], [sys.executable, "tests/system/lib/lying_service.py", self.socket, self.work]:
-            self.start(*command)
+        for command in [self.work / "kv-server"], [self.work / "greeting-server"], ["tests/system/lib/lying_service.py", self.socket, self.work]:
+            self.serve(self.apps, *command)
         until(lambda: all(m in self.apps.ctl("apps", "--json") for m in ("Kv.scan", "Greeting.greet", "Liar.ask")), PATIENCE_S, "the applications serve")
         until(lambda: all(m in self.call(self.director, "--list")[1] for m in ("Kv.get", "Zoo.sum")), PATIENCE_S, "the director has its workers")
 
@@ -79,12 +74,6 @@ class Scene(ExitStack):
                              lambda: run("bash", "-ec", BLOCKS[0][0].removesuffix("./kv-server &\n"), cwd=self.work),  # rpcnet-gen, cc and pkg-config
                              service("kv-client", "rpcnet", kv, "bincode", "examples/kv_client.c", "client"))
         self.plugins.configure(plugins={"load": [{"path": str(path)} for path in built[:2]]})
-
-    def start(self, *command):
-        process = subprocess.Popen(command, env={**os.environ, "RPCNET_APP_SOCKET": self.socket})
-        self.callback(process.wait)
-        self.callback(process.kill)
-        return process
 
     def call(self, node, *words, stdin=""):
         """Returns the exit status, stdout and stderr."""
@@ -111,6 +100,14 @@ class Scene(ExitStack):
         (self.work / "answer").write_bytes(answer)
 
 
+@fixture(scope="module")
+def s(shared_world):
+    with Scene(shared_world) as scene:
+        scene.set_up()
+        yield scene
+
+
+@case
 def lists(s):
     """a node lists the methods of applications and plugins, with their types"""
     lines = s.listed(s.apps)
@@ -121,6 +118,7 @@ def lists(s):
     check("Kv.rpcnet.describe" not in s.apps.ctl("methods", "--json"), "a describer has a row among the methods")
 
 
+@case
 def director(s):
     """a director lists what its routes lead to, and describes it"""
     lines = s.listed(s.director, *s.cert)
@@ -135,6 +133,7 @@ def director(s):
     until(lambda: s.director.total("describe", "asked"), PATIENCE_S, "it is counted")
 
 
+@case
 def access(s):
     """a caller learns nothing about a method that it may not call"""
     for node, method in (s.director, "Kv.put"), (s.plugins, "Zoo.hello"):
@@ -145,6 +144,7 @@ def access(s):
     check("PutRequest" not in s.call(s.director, "--list", "--json")[1], "another method's description has its types")
 
 
+@case
 def calls(s):
     """JSON is converted to each codec and back, for each kind of method"""
     for node in s.apps, s.plugins:
@@ -161,6 +161,7 @@ def calls(s):
     s.refuses(s.plugins, ["--json", "Zoo.count", "1", "2"], "too many requests", 2)
 
 
+@case
 def wrong_json(s):
     """JSON with a wrong field, type or range names the field, and nothing is sent"""
     s.plugins.await_counters()
@@ -180,6 +181,7 @@ def wrong_json(s):
     s.refuses(s.plugins, ["--json", "Zoo.sum"], "line 3: expected an integer, found a string", 2, stdin='1\n\n"2"\n')
 
 
+@case
 def forgotten_options(s):
     """a call with --json or --stream missing, or too much, is told so"""
     for node in s.apps, s.director:
@@ -200,6 +202,31 @@ def forgotten_options(s):
         os.close(end)
 
 
+@case
+def documented(s):
+    """the commands of docs/guide/shell.md print what it says"""
+    for commands, printed in BLOCKS[1:]:  # Scene has run the first
+        got = s.caller.run("bash", "-c", f"exec 2>&1\n{commands.replace('localhost', s.apps.addr)}true", timeout=PATIENCE_S)
+        check(printed in got, f"{commands}printed:\n{got}")
+    check(len(BLOCKS) > 4, "the blocks of the page")
+
+
+@case
+def c_client(s):
+    """the example's client in C gets the same answers"""
+    def client(*words):
+        command = [*s.caller.enter, s.work / "kv-client", s.apps.addr, *words]
+        return subprocess.run(command, env={**os.environ, "RPCNET_CA": s.cert[1]}, capture_output=True, text=True, check=False).stdout
+
+    got = [client("put", "c/1", "x"), client("put", "c/1", "y", "7"), client("get", "c/"), client("scan", "c/"), client("scan", "none")]
+    check(got == ["c/1=x v1\n", "error: Conflict { expected: 7, found: 1 }\n", 'error: NotFound("c/")\n', "c/1=x v1\n", 'error: NotFound("none")\n'], got)
+    big = [{"key": f"big/{i:02}", "value": "v" * 100000} for i in range(20)]  # more than the window of a stream
+    for entry in big:
+        s.gives(s.apps, ["Kv.put", entry], [{**entry, "version": 1}])
+    s.gives(s.apps, ["Kv.scan", {"prefix": "big/"}, {"prefix": "big/", "limit": 1}], [{"Ok": {**entry, "version": 1}} for entry in [*big, big[0]]])
+
+
+@case
 def bad_descriptions(s):
     """a description that is too large, too deep or wrong is refused"""
     def chain(kind, count):
@@ -223,6 +250,7 @@ def bad_descriptions(s):
     s.refuses(s.apps, ["--json", "Liar.ask", "[]"], "far more parts than bytes")
 
 
+@case
 def text_stays_text(s):
     """a terminal obeys nothing of a description"""
     odd = "\x1b]0;x\x07\x9b\u202e\r"
@@ -232,6 +260,7 @@ def text_stays_text(s):
         check("]0;x" in printed and printed.replace("\n", "").isprintable(), f"{words}: {printed!r}")
 
 
+@case
 def definitions(s):
     """--definition stands in for a server that has no description"""
     definition = s.work / "liar.rpc.rs"
@@ -249,6 +278,7 @@ def definitions(s):
     s.refuses(s.apps, ["--list", "--definition", "examples/hello.c"], "examples/hello.c:")
 
 
+@case
 def context(s):
     """the options of a context reach the handler, and the code is printed"""
     trace = "4bf92f3577b34da6a3ce929d0e0e4736"
@@ -269,6 +299,7 @@ def context(s):
         s.refuses(s.apps, ["--timeout", wrong, "echo"], "without a unit", 2)
 
 
+@case
 def headers(s):
     """-H takes a header of HTTP too"""
     trace = "4bf92f3577b34da6a3ce929d0e0e4736"
@@ -279,6 +310,7 @@ def headers(s):
         s.refuses(s.apps, ["echo", "-H", wrong], "'Name: value'", 2)
 
 
+@case
 def files(s):
     """--file sends all bytes of a file or of standard input, as the request or as an item"""
     data, path, request = bytes(range(256)) * 1200, str(s.work / "request.bin"), str(s.work / "request.json")
@@ -299,34 +331,7 @@ def files(s):
     s.refuses(s.apps, ["-s", "echo_stream", "-f", path], "longer than 64 MiB")
 
 
-def raw(s):
-    """--raw pipes any bytes both ways at once, in constant memory, and fails if the stream is cut"""
-    def start(*words):
-        process = s.caller.popen("rpcnet-call", s.apps.addr, "--raw", *words, bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        s.callback(process.kill)
-        return process
-
-    data, path = os.urandom(1 << 20), s.work / "raw.bin"
-    path.write_bytes(data)
-    for words, status, wanted in ((["echo", "-f", path], 0, data), (["-s", "echo_stream", "a", "-f", path, "", "-f", "-"], 0, b"a" + data + b"\n\0\n"),
-                                  (["-s", "echo_stream", "-f", "/dev/null"], 0, b""), (["-s", "absent", "-f", "/dev/zero"], 1, b""),
-                                  (["-s", "echo_stream", "-f", s.work], 2, b""), (["--json", "Kv.scan"], 2, b"")):
-        process = start(*words)
-        output, errors = process.communicate(b"\n\0\n", PATIENCE_S)
-        check((process.returncode, output) == (status, wanted), f"{words}: {process.returncode} with {len(output)} bytes, {errors}")
-    process = start("-s", "echo_stream", *["-f", path] * 80, "-f", "-")
-    output = io.BufferedReader(process.stdout)
-    check(all(output.read(len(data)) == data for _ in range(80)), "the bytes differ")
-    process.stdin.write(b"live")
-    check(output.read(4) == b"live", "input waits for more")
-    peak_kib = int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{process.pid}/status").read_text(encoding="utf-8"))[1])
-    check(peak_kib < 64 << 10, f"80 MiB took {peak_kib} KiB of memory")
-    os.kill(s.apps.pids()["dataplane"], signal.SIGKILL)
-    with suppress(BrokenPipeError):  # it may have noticed already
-        process.stdin.write(b"more")
-    check(process.wait(PATIENCE_S) == 1 and b"[UNAVAILABLE]" in process.stderr.read(), f"a cut stream ends with {process.returncode}")
-
-
+@case
 def signals(s):
     """a signal or a closed pipe closes the connection, also if the output is stuck, and then ends the program"""
     def count(group, name):
@@ -355,36 +360,15 @@ def signals(s):
         until(lambda closed=closed: count("quic", "closed_peer") > closed, PATIENCE_S, f"{number.name} closes the connection")
 
 
-def documented(s):
-    """the commands of docs/guide/shell.md print what it says"""
-    for commands, printed in BLOCKS[1:]:  # Scene has run the first
-        got = s.caller.run("bash", "-c", f"exec 2>&1\n{commands.replace('localhost', s.apps.addr)}true", timeout=PATIENCE_S)
-        check(printed in got, f"{commands}printed:\n{got}")
-    check(len(BLOCKS) > 4, "the blocks of the page")
-
-
-def c_client(s):
-    """the example's client in C gets the same answers"""
-    def client(*words):
-        command = [*s.caller.enter, s.work / "kv-client", s.apps.addr, *words]
-        return subprocess.run(command, env={**os.environ, "RPCNET_CA": s.cert[1]}, capture_output=True, text=True, check=False).stdout
-
-    got = [client("put", "c/1", "x"), client("put", "c/1", "y", "7"), client("get", "c/"), client("scan", "c/"), client("scan", "none")]
-    check(got == ["c/1=x v1\n", "error: Conflict { expected: 7, found: 1 }\n", 'error: NotFound("c/")\n', "c/1=x v1\n", 'error: NotFound("none")\n'], got)
-    big = [{"key": f"big/{i:02}", "value": "v" * 100000} for i in range(20)]  # more than the window of a stream
-    for entry in big:
-        s.gives(s.apps, ["Kv.put", entry], [{**entry, "version": 1}])
-    s.gives(s.apps, ["Kv.scan", {"prefix": "big/"}, {"prefix": "big/", "limit": 1}], [{"Ok": {**entry, "version": 1}} for entry in [*big, big[0]]])
-
-
+@case
 def limits(s):
     """a director refuses a list that is too long, and does not wait for a worker that hangs"""
-    many = [s.start(sys.executable, "tests/system/lib/lying_service.py", f"{node.directory}/run/app.sock", s.work, prefix)
+    many = [s.serve(node, "tests/system/lib/lying_service.py", f"{node.directory}/run/app.sock", s.work, prefix)
             for node, prefix in ((s.apps, "Many.a"), (s.apps, "Many.b"), (s.director, "Own."), (s.plugins, "Zoo.a"), (s.plugins, "Zoo.b"))]
     until(lambda: "too many methods for one list" in s.call(s.director, "--list")[2], PATIENCE_S, "the list is too long", 0.3)
     until(lambda: s.director.total("describe", "too_long") > 0, PATIENCE_S, "it is counted")
-    for process in many:
-        process.kill()
+    for service in many:
+        service.process.kill()
     s.plugins.freeze()
     lines = s.listed(s.director)
     check(KV[0] in lines and any(line.startswith("Zoo.*  (a route") for line in lines), [line[:80] for line in lines[-5:]])
@@ -392,12 +376,34 @@ def limits(s):
     until(lambda: s.director.total("describe", "unanswered") > 0, PATIENCE_S, "it is counted")
 
 
-def main():
-    enter()
-    cases = choose([lists, director, access, calls, wrong_json, forgotten_options, documented, c_client, bad_descriptions, text_stays_text, definitions, context,
-                    headers, files, signals, limits, raw])
-    with Scene() as scene:
-        return not all([report(case.__doc__, case, scene) for case in cases])
+@case
+def raw(s):
+    """--raw pipes any bytes both ways at once, in constant memory, and fails if the stream is cut"""
+    def start(*words):
+        process = s.caller.popen("rpcnet-call", s.apps.addr, "--raw", *words, bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        s.callback(process.kill)
+        return process
+
+    data, path = os.urandom(1 << 20), s.work / "raw.bin"
+    path.write_bytes(data)
+    for words, status, wanted in ((["echo", "-f", path], 0, data), (["-s", "echo_stream", "a", "-f", path, "", "-f", "-"], 0, b"a" + data + b"\n\0\n"),
+                                  (["-s", "echo_stream", "-f", "/dev/null"], 0, b""), (["-s", "absent", "-f", "/dev/zero"], 1, b""),
+                                  (["-s", "echo_stream", "-f", s.work], 2, b""), (["--json", "Kv.scan"], 2, b"")):
+        process = start(*words)
+        output, errors = process.communicate(b"\n\0\n", PATIENCE_S)
+        check((process.returncode, output) == (status, wanted), f"{words}: {process.returncode} with {len(output)} bytes, {errors}")
+    process = start("-s", "echo_stream", *["-f", path] * 80, "-f", "-")
+    output = io.BufferedReader(process.stdout)
+    check(all(output.read(len(data)) == data for _ in range(80)), "the bytes differ")
+    process.stdin.write(b"live")
+    check(output.read(4) == b"live", "input waits for more")
+    peak_kib = int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{process.pid}/status").read_text(encoding="utf-8"))[1])
+    check(peak_kib < 64 << 10, f"80 MiB took {peak_kib} KiB of memory")
+    os.kill(s.apps.pids()["dataplane"], signal.SIGKILL)
+    with suppress(BrokenPipeError):  # it may have noticed already
+        process.stdin.write(b"more")
+    check(process.wait(PATIENCE_S) == 1 and b"[UNAVAILABLE]" in process.stderr.read(), f"a cut stream ends with {process.returncode}")
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""usage: tests/system/typed.py
+"""usage: tests/system/typed.py [CASE...]
 
 Typed services with a real node, made with the installed rpcnet-gen and pkg-config. One source serves
 each kind of method as an application and as a plugin, in each codec; one client checks the answers.
@@ -8,15 +8,16 @@ Also runs the commands of the quickstart's chapter, and the generated skeleton a
 example: tests/system/typed.py
 """
 import contextlib
+import functools
 import os
 import re
 import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import report  # noqa: E402
-from entry import ROOT, enter  # noqa: E402
-from nodes import PATIENCE_S, World, check, run, until  # noqa: E402
+from cases import case, each, fixture, main  # noqa: E402
+from entry import ROOT  # noqa: E402
+from nodes import PATIENCE_S, check, run, until  # noqa: E402
 from toolchain import cc, generate, install, side_by_side  # noqa: E402
 
 SOURCES, SANITIZERS = ROOT / "tests/system/typed", ["-fsanitize=address,undefined", "-fno-sanitize-recover"]
@@ -49,65 +50,75 @@ class Scene:
             process.terminate()
             check(process.wait() == 0 and not Path(f"{program}.log").read_bytes(), Path(f"{program}.log").read_text(encoding="utf-8")[-2000:])
 
-    def zoo(self, codec):
-        work = self.work / codec
-        zoo = generate(ROOT / "tests/harness/zoo/zoo.rpc.rs", work, "--codec", codec)
-        types = cc(work / "types.o", [], "-c", "-fPIC", zoo / "types.c")
-        server = [f"-I{work}", SOURCES / "server.c", zoo / "server.c", types]
-        client, application, plugin = side_by_side(
-            lambda: cc(work / "client", ["rpcnet"], *SANITIZERS, f"-I{work}", f"-I{ROOT}/tests/harness", SOURCES / "client.c", zoo / "client.c", types),
-            lambda: cc(work / "server", ["rpcnet-app"], *SANITIZERS, *server), lambda: cc(work / "zoo.so", ["rpcnet-plugin"], *server))
-        needed = run("readelf", "--dynamic", application)
-        check(("yyjson" in needed) == (codec == "json"), f"only JSON needs a library:\n{needed}")
-        with self.serving(), self.application(application):
-            self.caller.run(client, self.node.addr, timeout=2 * PATIENCE_S)
-        with self.serving(plugin):
-            self.caller.run(client, self.node.addr, timeout=2 * PATIENCE_S)
 
-    def quickstart(self):
-        """Runs rpcnet-gen, cc, ./server, sleep, export and ./client as written. The installed build stands for docker, apt-get and meson."""
-        chapter = (ROOT / "docs/guide/services.md").read_text(encoding="utf-8").split("## A typed service")[1].split("\n## ")[0]
-        blocks = re.findall(r"^```sh run by tests/system/typed.py\n(.*?)^```", chapter, re.M | re.S)
-        commands = re.sub(r"^(docker|apt-get|meson) .*\n|^export RPCNET_CA=.*\n", "", "".join(blocks), flags=re.M)
-        commands = commands.replace("/rpcnet/", f"{ROOT}/").replace("172.28.80.10", self.node.place.ip4)
-        attached = f"while kill -0 $! && ! rpcnetctl --socket {self.node.socket} apps --json | grep -q Greeting.greet; do sleep 0.05; done\n"
-        commands = commands.replace("& sleep 1\n", f"& sleep 1\n{attached}")  # a busy machine may need more than that second
-        with self.serving():
-            printed = self.caller.run("bash", "-c", f"trap 'kill $!' EXIT\n{commands}true", cwd=self.work, timeout=2 * PATIENCE_S)
-        check(printed.endswith("Hello, Ada!\nStream error: EmptyName\n"), printed)
-
-    def without_a_node(self) -> None:
-        """Builds and runs ./greeting-test and ./slow-test as written. Then the client of real nodes must get the same answers from librpcnet-testing."""
-        chapter = (ROOT / "docs/guide/services.md").read_text(encoding="utf-8").split("## Test a service")[1]
-        commands = chapter.split("```sh run by tests/system/typed.py\n")[1].split("```")[0]
-        printed = run("bash", "-ec", commands.replace("/rpcnet/", f"{ROOT}/"), cwd=self.work, timeout=2 * PATIENCE_S)
-        check(printed == "", printed)
-        work = self.work / "bincode"
-        sources = [*(SOURCES / f"{name}.c" for name in ("client", "server", "no_node")), work / "zoo/client.c", work / "zoo/server.c", work / "types.o"]
-        run(cc(work / "test", ["rpcnet-testing"], f"-I{work}", f"-I{ROOT}/tests/harness", *sources), "zoo", timeout=2 * PATIENCE_S)
-
-    def skeleton(self):
-        work = self.work / "project"
-        generate(ROOT / "examples/greeting.rpc.rs", work)
-        (work / "meson.build").write_text("project('p', 'c', default_options: ['warning_level=3', 'werror=true'])\nsubdir('greeting')\n"
-                                          "executable('server', 'greeting/skeleton.c', dependencies: greeting_server_dep)\n"
-                                          "shared_module('plugin', 'greeting/skeleton.c', dependencies: greeting_plugin_dep)\n"
-                                          f"executable('client', '{ROOT}/examples/greeting_client.c', dependencies: greeting_client_dep)\n", encoding="utf-8")
-        run("sh", "-c", "meson setup build && ninja -C build", cwd=work)
-        with self.serving(work / "build/libplugin.so"):
-            printed = self.caller.run("sh", "-c", f"! {work}/build/client {self.node.addr} Ada")
-        check(printed == "Internal error: not implemented\n", printed)
+@fixture(scope="module")
+def scene(shared_world):
+    return Scene(shared_world)
 
 
-def main():
-    enter()
-    with World() as world:
-        scene = Scene(world)
-        results = [report(f"{codec}: an application and a plugin give the right answers", scene.zoo, codec) for codec in ("bincode", "msgpack", "json")]
-        results.append(report("the quickstart's typed service greets", scene.quickstart))
-        results.append(report("typed services are tested without a node", scene.without_a_node))
-        results.append(report("meson builds the skeleton, and it answers", scene.skeleton))
-        return not all(results)
+@functools.cache
+def zoo_in(work):
+    """Returns the generated sources, and the compiled types. The directory has the name of the codec."""
+    zoo = generate(ROOT / "tests/harness/zoo/zoo.rpc.rs", work, "--codec", work.name)
+    return zoo, cc(work / "types.o", [], "-c", "-fPIC", zoo / "types.c")
 
 
-sys.exit(main())
+@case
+@each("codec", ["bincode", "msgpack", "json"])
+def application_and_plugin(scene, codec):
+    zoo, types = zoo_in(work := scene.work / codec)
+    server = [f"-I{work}", SOURCES / "server.c", zoo / "server.c", types]
+    client, application, plugin = side_by_side(
+        lambda: cc(work / "client", ["rpcnet"], *SANITIZERS, f"-I{work}", f"-I{ROOT}/tests/harness", SOURCES / "client.c", zoo / "client.c", types),
+        lambda: cc(work / "server", ["rpcnet-app"], *SANITIZERS, *server), lambda: cc(work / "zoo.so", ["rpcnet-plugin"], *server))
+    needed = run("readelf", "--dynamic", application)
+    check(("yyjson" in needed) == (codec == "json"), f"only JSON needs a library:\n{needed}")
+    with scene.serving(), scene.application(application):
+        scene.caller.run(client, scene.node.addr, timeout=2 * PATIENCE_S)
+    with scene.serving(plugin):
+        scene.caller.run(client, scene.node.addr, timeout=2 * PATIENCE_S)
+
+
+@case
+def quickstart(scene):
+    """Runs rpcnet-gen, cc, ./server, sleep, export and ./client as written. The installed build stands for docker, apt-get and meson."""
+    chapter = (ROOT / "docs/guide/services.md").read_text(encoding="utf-8").split("## A typed service")[1].split("\n## ")[0]
+    blocks = re.findall(r"^```sh run by tests/system/typed.py\n(.*?)^```", chapter, re.M | re.S)
+    commands = re.sub(r"^(docker|apt-get|meson) .*\n|^export RPCNET_CA=.*\n", "", "".join(blocks), flags=re.M)
+    commands = commands.replace("/rpcnet/", f"{ROOT}/").replace("172.28.80.10", scene.node.place.ip4)
+    attached = f"while kill -0 $! && ! rpcnetctl --socket {scene.node.socket} apps --json | grep -q Greeting.greet; do sleep 0.05; done\n"
+    commands = commands.replace("& sleep 1\n", f"& sleep 1\n{attached}")  # a busy machine may need more than that second
+    with scene.serving():
+        printed = scene.caller.run("bash", "-c", f"trap 'kill $!' EXIT\n{commands}true", cwd=scene.work, timeout=2 * PATIENCE_S)
+    check(printed.endswith("Hello, Ada!\nStream error: EmptyName\n"), printed)
+
+
+@case
+def without_a_node(scene) -> None:
+    """Builds and runs ./greeting-test and ./slow-test as written. Then the client of real nodes must get the same answers from librpcnet-testing."""
+    chapter = (ROOT / "docs/guide/services.md").read_text(encoding="utf-8").split("## Test a service")[1]
+    commands = chapter.split("```sh run by tests/system/typed.py\n")[1].split("```")[0]
+    generate(ROOT / "examples/greeting.rpc.rs", scene.work)  # as the chapter before it does
+    printed = run("bash", "-ec", commands.replace("/rpcnet/", f"{ROOT}/"), cwd=scene.work, timeout=2 * PATIENCE_S)
+    check(printed == "", printed)
+    zoo, types = zoo_in(work := scene.work / "bincode")
+    sources = [*(SOURCES / f"{name}.c" for name in ("client", "server", "no_node")), zoo / "client.c", zoo / "server.c", types]
+    run(cc(work / "test", ["rpcnet-testing"], f"-I{work}", f"-I{ROOT}/tests/harness", *sources), "zoo", timeout=2 * PATIENCE_S)
+
+
+@case
+def skeleton(scene):
+    work = scene.work / "project"
+    generate(ROOT / "examples/greeting.rpc.rs", work)
+    (work / "meson.build").write_text("project('p', 'c', default_options: ['warning_level=3', 'werror=true'])\nsubdir('greeting')\n"
+                                      "executable('server', 'greeting/skeleton.c', dependencies: greeting_server_dep)\n"
+                                      "shared_module('plugin', 'greeting/skeleton.c', dependencies: greeting_plugin_dep)\n"
+                                      f"executable('client', '{ROOT}/examples/greeting_client.c', dependencies: greeting_client_dep)\n", encoding="utf-8")
+    run("sh", "-c", "meson setup build && ninja -C build", cwd=work)
+    with scene.serving(work / "build/libplugin.so"):
+        printed = scene.caller.run("sh", "-c", f"! {work}/build/client {scene.node.addr} Ada")
+    check(printed == "Internal error: not implemented\n", printed)
+
+
+if __name__ == "__main__":
+    sys.exit(main(__doc__))
