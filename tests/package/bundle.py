@@ -28,7 +28,7 @@ import zipfile
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import choose, note, report
+from cases import matches, note, report, wanted
 from entry import ROOT
 from nodes import BUILD, PATIENCE_S, Namespace, check, run, timely, until
 
@@ -165,9 +165,9 @@ def notices():
     for wheel in Path("dist").glob("*.whl"):
         places[wheel.name.split("-")[0]] = zipfile.Path(wheel, "-".join(wheel.name.split("-")[:2]) + ".dist-info/licenses/")
     openssl = run("release/libexec/rpcnet/openssl", "version").split()[1]
-    for name, wanted in ("archive", "dpdk curl gnutls28 rustc"), ("rpcnet_node", "dpdk curl gnutls28"), ("rpcnet", "yyjson rustc"):
+    for name, expected in ("archive", "dpdk curl gnutls28 rustc"), ("rpcnet_node", "dpdk curl gnutls28"), ("rpcnet", "yyjson rustc"):
         works = dict(line.split(" ", 1) for line in (places[name] / "versions").read_text().splitlines())
-        check({"ngtcp2", "s2n-bignum", "libbsd", *wanted.split()} <= set(works) and works["openssl"].startswith(openssl), f"{name} lists {works}")
+        check({"ngtcp2", "s2n-bignum", "libbsd", *expected.split()} <= set(works) and works["openssl"].startswith(openssl), f"{name} lists {works}")
         check(all("copyright" in (places[name] / work).read_text(encoding="utf-8").lower() for work in works), f"{name} lacks a notice")
         check(re.search(r"^openssl .*\n.*Apache-2.0", (places[name] / "README").read_text(), re.M), f"{name} names no licence")
 
@@ -405,8 +405,14 @@ def main():
             os.chdir(work)
             isolate()
             write("log", "")
-            return not report(f"{name}: {globals()[name].__doc__}", globals()[name], logs=lambda: read("log").splitlines()[-20:])
-    cases = choose([symbols, notices, hardening, af_packet, private_directory, ca_files, host_openssl, sdk, instructions, readme, pip_places])
+            del sys.argv[1:]  # from the command that repeats a failure
+            return not report(name, globals()[name], more=f": {globals()[name].__doc__}", logs=lambda: read("log").splitlines()[-20:])
+    known = symbols, notices, hardening, af_packet, private_directory, ca_files, host_openssl, sdk, instructions, readme, pip_places
+    patterns = sys.argv[1:] or wanted()
+    os.environ.pop("RPCNET_CASES", None)
+    if not all(any(matches(case.__name__, [pattern]) for case in known) for pattern in patterns):
+        return f"the cases are {', '.join(case.__name__ for case in known)}"
+    cases = [case for case in known if matches(case.__name__, patterns)]
     os.chdir(ROOT)
     return not (report("the archive, the wheels and an old system are made", prepare, cases) and all([in_namespaces(case) for case in cases]))
 
