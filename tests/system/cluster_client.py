@@ -2,8 +2,7 @@
 """usage: tests/system/cluster_client.py [--long] [CASE...]
 
 librpcnet's client of a cluster (rpcnet/cluster.h, through examples/rpcnet.py) with real directors
-and workers. The cases share one cluster, and run in the order of this file. --long also judges how soon
-clients and directors react.
+and workers. --long also judges how soon clients and directors react.
 
 Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
 
@@ -21,39 +20,38 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import CASES, case, choose, report  # noqa: E402
-from nodes import BUILD, PATIENCE_S, Failed, World, check, timely, until  # noqa: E402
+from cases import case, fixture, main  # noqa: E402
+from fleet import Fleet  # noqa: E402
+from nodes import BUILD, PATIENCE_S, Failed, check, timely, until  # noqa: E402
 from with_library import rpcnet  # noqa: E402
 
 ERROR, UNREACHED, LOST, MISUSE, NO_WORKER = 1, 2, 4, 8, 10
 
 
-class Cluster:
+class Cluster(Fleet):
     """Two directors and three workers. This process is in a place beside them."""
 
-    def __init__(self, world):
-        self.world, self.directors = world, []
+    def __init__(self, world, patient):
+        super().__init__(world, patient=patient)
         for name in ("d0", "d1"):
-            self.directors.append(self.node(name, {"role": "director", "zone": name}, node={"drain_timeout": "1h"}, director={"enabled": True, "routes": [{"method": "*"}]}))
-        self.workers = {name: self.node(name, {"role": "worker", **tags}) for name, tags in
-                        {"w0": {"zone": "a", "weight": "4"}, "w1": {"zone": "a", "gpu": "yes"}, "w2": {"zone": "b"}}.items()}
+            self.add_director(name, cluster={"tags": {"zone": name}}, node={"drain_timeout": "1h"})
+        for name, tags in {"w0": {"zone": "a", "weight": "4"}, "w1": {"zone": "a", "gpu": "yes"}, "w2": {"zone": "b"}}.items():
+            self.add_worker(name=name, tags=tags)
+        self.start()
         world.place().move_in()
-        os.environ["RPCNET_CA"] = f"{world.certs}/node.crt"
         os.environ["RPCNET_ZONE"] = "d0"  # otherwise each client chooses its director by chance
-        self.settle()
-
-    def node(self, name, tags, **sections):
-        node = self.world.add(name, cluster={"enabled": True, "node_id": name, "tags": tags, "seeds": [d.addr for d in self.directors]}, **sections)
-        node.start()
-        return node
-
-    def settle(self):
         for director in self.directors:
             with rpcnet.Client(director.addr, cluster=True, server_name="localhost") as client:
-                until(lambda: ids(client.workers()) == list(self.workers), PATIENCE_S, f"{director.name} lists all workers")
+                until(lambda: ids(client.workers()) == ids(self.workers), PATIENCE_S, f"{director.name} lists all workers")
 
     def client(self, kind=rpcnet.Client, **options):
-        return kind(",".join(d.addr for d in self.directors), cluster=True, server_name="localhost", **options)
+        return kind(self.addr, cluster=True, server_name="localhost", **options)
+
+
+@fixture(scope="module")
+def cluster(shared_world):
+    """For the cases that end no node. They come first, because each other case moves this process to a world of its own."""
+    return Cluster(shared_world, True)
 
 
 def ms(count):
@@ -75,9 +73,9 @@ def spread(client, calls, **choice):
 
 def served(cluster):
     """The calls that each worker has got so far."""
-    for worker in cluster.workers.values():
+    for worker in cluster.workers:
         worker.await_counters()
-    return [worker.total("rpc", "requests") for worker in cluster.workers.values()]
+    return [worker.total("rpc", "requests") for worker in cluster.workers]
 
 
 def refused(status, text, function, *arguments, **options):
@@ -159,12 +157,12 @@ def choices(cluster):
         check(spread(client, 5, tags="zone=a,gpu=yes") == [0, 5, 0], "two tags")
         check(spread(client, 5, worker="w2") == [0, 0, 5], "one worker")
         check(ids(near.workers()) == ["w0", "w1"], "the tags of a client")
-        check(client.call_all("reverse", b"abc") == dict.fromkeys(cluster.workers, b"cba"), "all workers")
+        check(client.call_all("reverse", b"abc") == dict.fromkeys(ids(cluster.workers), b"cba"), "all workers")
         check(list(client.call_all("echo", tags="zone=b")) == ["w2"], "all workers with a tag")
         check([e.status for e in client.call_all("fail", b"no").values()] == [ERROR] * 3, "the error of each worker")
         w1 = client.workers(worker="w1")[0]
-        check((w1.address, w1.connected, w1.connections, w1.in_flight, w1.failures) == (cluster.workers["w1"].addr, 1, 1, 0, 0) and "gpu=yes,role=worker" in w1.tags, f"{w1}")
-        check(client.get_worker() in [w.addr for w in cluster.workers.values()], "get_worker")
+        check((w1.address, w1.connected, w1.connections, w1.in_flight, w1.failures) == (cluster.workers[1].addr, 1, 1, 0, 0) and "gpu=yes,role=worker" in w1.tags, f"{w1}")
+        check(client.get_worker() in [w.addr for w in cluster.workers], "get_worker")
         refused(NO_WORKER, "none of the 3 workers has the tags zone=c", client.call, "echo", tags="zone=c")
         refused(NO_WORKER, "none of the 2 workers is w2", near.call_all, "echo", worker="w2")
         refused(MISUSE, "KEY=VALUE", client.call, "echo", tags="zone")
@@ -172,7 +170,7 @@ def choices(cluster):
         refused(MISUSE, "there are: round_robin", client.call, "echo")
     with cluster.client(worker_name="other") as client:
         refused(UNREACHED, "not accepted for the name other", client.call, "echo")
-    with rpcnet.Client(cluster.workers["w0"].addr, cluster=True, server_name="localhost") as client:
+    with rpcnet.Client(cluster.workers[0].addr, cluster=True, server_name="localhost") as client:
         refused(NO_WORKER, "does not list its workers", client.call, "echo")
 
 
@@ -193,7 +191,7 @@ def bench(cluster):
                 return status, r, seconds
         raise Failed(f"{words}: too few calls: {r}")
 
-    node, directors = cluster.workers["w2"].addr, ",".join(d.addr for d in cluster.directors)
+    node, directors = cluster.workers[2].addr, cluster.addr
     for way in ("blocking", "loop", "thread"):
         status, r, _ = measure(lambda r, _: r["calls"] > r["outstanding"], "throughput", node, "--library", way)
         check(status == 0 and r["p50_us"] > 0 and r["client_cpu_pct"] > 0, f"{way}: {r}")
@@ -217,20 +215,21 @@ def bench(cluster):
 
 
 @case
-def workers_come_and_go(cluster):
+def workers_come_and_go(world):
     """An event for each change. A worker that drains fails no call. One that dies fails its own
     calls, unless they may be repeated."""
-    events = []
+    cluster, events = Cluster(world, False), []
     with cluster.client(thread=1, strategy="round_robin", changed=lambda event, worker: events.append(f"{event} {worker.id}")) as once, \
             cluster.client(strategy="round_robin") as again:
         again.idempotent("sleep")
         with Load(once) as first, Load(again) as second:
             check(sorted(events) == ["joined w0", "joined w1", "joined w2"], f"{events}")
-            new = cluster.node("w3", {"role": "worker"}, quic={"max_idle_timeout": "11s"})  # a call that it has begun waits this long
+            new = cluster.add_worker(name="w3", quic={"max_idle_timeout": "11s"})  # a call that it has begun waits this long
+            new.start()
             until(lambda: "joined w3" in events, timely(10), "a new worker is reported")
             new.ctl("tag", "set", "zone", "c")
             until(lambda: "changed w3" in events and once.workers(tags="zone=c")[0].calls > 0, timely(10), "its tag is reported, and it gets calls")
-            check(cluster.workers.pop("w2").stop() == 0, "the worker drains")
+            check(cluster.workers[2].stop() == 0, "the worker drains")
             check(not first.texts and not second.texts, f"calls failed: {first.texts | second.texts}")
             new.kill()
             print(f"# a dead worker is reported after {until(lambda: 'left w3' in events, timely(20), 'a dead worker is reported')[1]:.1f} s")
@@ -242,9 +241,10 @@ def workers_come_and_go(cluster):
 
 
 @case
-def directors_die(cluster):
+def directors_die(world):
     """The client goes on with the other director, and then with none. No call fails, and no worker
     seems to leave."""
+    cluster = Cluster(world, False)
     events, (first, second) = [], cluster.directors
     with cluster.client(thread=1, changed=lambda event, worker: events.append(event)) as client, Load(client) as load:
         until(lambda: first.total("worker_list", "watchers") == 1, PATIENCE_S, "the first director is asked")
@@ -252,18 +252,12 @@ def directors_die(cluster):
         first.ctl("status", "--wait", str(PATIENCE_S))
         first.kill()
         print(f"# the other director is asked after {until(lambda: second.total('worker_list', 'watchers') == 1, timely(15), 'the other director is asked')[1]:.1f} s")
-        cluster.workers["w0"].ctl("tag", "set", "zone", "d")
+        cluster.workers[0].ctl("tag", "set", "zone", "d")
         until(lambda: "changed" in events, timely(10), "and reports a change")
         check(second.stop(timely(10)) == 0, "a client keeps a director from ending")
         until(lambda n=load.counts[0]: load.counts[0] > n + 20, PATIENCE_S, "calls go on")
     check(not load.texts and "left" not in events, f"{load.texts} {events}")
 
 
-def main():
-    cases = choose(CASES)
-    with World() as world:
-        cluster = Cluster(world)
-        return not all([report(f"cluster client: {one.__name__}", one, cluster, logs=world.logs) for one in cases])
-
-
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

@@ -6,7 +6,6 @@ clients and directors of the release 92b97d6 with today's, and builds that relea
 
 example: tests/system/director_faults.py --jobs 2 '*cluster*'
 """
-import copy
 import json
 import os
 import shutil
@@ -14,26 +13,26 @@ import signal
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from cases import case, long_case, main
-from entry import enter
-from nodes import BUILD, PATIENCE_S, Node, check, run, until
-from python_site import Program, use_package
+from fleet import Fleet
+from nodes import BUILD, PATIENCE_S, check, run, until
+from python_site import use_package
 
 ROUTES = [{"method": "job*"}]
+SERVICE = "tests/released/jobs.py", "serve"
 
 
 class Caller:
     """A process of tests/released/caller.py."""
 
     def __init__(self, shop, named, zone, kind="plain", site=None):
-        self.process = shop.place.popen(sys.executable, "tests/released/caller.py", ",".join(d.addr for d in named), f"{shop.world.certs}/node.crt", zone, kind,
+        self.process = shop.place.popen(sys.executable, "tests/released/caller.py", ",".join(d.addr for d in named), shop.ca, zone, kind,
                                         env={**os.environ, "PYTHONPATH": str(site or shop.site)}, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        shop.stack.enter_context(self.process)
-        shop.stack.callback(self.process.kill)
+        shop.enter_context(self.process)
+        shop.callback(self.process.kill)
         self.last = {}
 
     def does(self, *words):
@@ -54,40 +53,23 @@ class Caller:
         return self
 
 
-class Shop:
+class Shop(Fleet):
     """The cluster `shop`: a director for each zone, and a worker."""
 
-    def __init__(self, world, zones="ab", builds=None, **sections):
-        self.world, self.place, self.stack, self.services = world, world.place(), ExitStack(), {}
-        self.site = use_package(world.work)
-        self.directors = [self.add(zone, (builds or {}).get(zone, BUILD), director={"enabled": True, "routes": ROUTES}, **sections.get(zone, {})) for zone in zones]
-        self.worker = self.add("worker", BUILD)
-        for node in world.nodes:
-            tags = {"role": "worker"} if node is self.worker else {"zone": node.name}
-            node.configure(cluster={"enabled": True, "name": "shop", "tags": tags, "seeds": [n.addr for n in world.nodes if n is not node]})
-
-    def add(self, name, build, **sections):
-        view = copy.copy(self.world)
-        view.build = build
-        self.world.nodes.append(Node(view, name, **sections))
-        return self.world.nodes[-1]
+    def __init__(self, world, zones="ab", builds=None, patient=True, **sections):
+        super().__init__(world, ROUTES, patient=patient, cluster={"name": "shop"})
+        self.place, self.site = world.place(), use_package(world.work)
+        for zone in zones:
+            self.add_director(zone, (builds or {}).get(zone), cluster={"tags": {"zone": zone}}, **sections.get(zone, {}))
+        self.worker = self.add_worker(*SERVICE, name="worker")
+        for node in self.directors:
+            node.configure(cluster={"seeds": [n.addr for n in world.nodes if n is not node]})
 
     def __enter__(self):
-        for node in self.world.nodes:
-            node.launch()
-        self.serve(self.worker)
+        self.start()
         for director in self.directors:
             self.awaits(director, *self.directors)
         return self
-
-    def __exit__(self, *_):
-        self.stack.close()
-
-    def serve(self, worker):
-        worker.wait_ready()
-        env = {**os.environ, "RPCNET_APP_SOCKET": f"{worker.directory}/run/app.sock"}
-        self.services[worker] = self.stack.enter_context(Program(f"{worker.directory}-service.log", sys.executable, "tests/released/jobs.py", "serve", env=env))
-        until(lambda: worker.total("apps", "methods") >= 2, PATIENCE_S, self.services[worker].log)
 
     def awaits(self, director, *others):
         """Waits until the director forwards calls, and knows the others as directors."""
@@ -100,11 +82,11 @@ class Shop:
 
     def answers(self, director, method, timeout_s=10):
         command = [*self.place.enter, f"{BUILD}/tools/rpcnet-call", "--timeout", str(timeout_s), director.addr, method, "x"]
-        return subprocess.run(command, env={**os.environ, "RPCNET_CA": f"{self.world.certs}/node.crt"}, capture_output=True, check=False).returncode == 0
+        return subprocess.run(command, capture_output=True, check=False).returncode == 0
 
     def listed(self, director):
         return int.from_bytes(subprocess.run([*self.place.enter, f"{BUILD}/tools/rpcnet-call", director.addr, "rpcnet.directors"],
-                                             env={**os.environ, "RPCNET_CA": f"{self.world.certs}/node.crt"}, stdout=subprocess.PIPE, check=True).stdout[:8], "little")
+                                             stdout=subprocess.PIPE, check=True).stdout[:8], "little")
 
 
 def drain(node):
@@ -149,7 +131,7 @@ def a_draining_worker_moves_no_client(world):
 @case
 def a_suspect_gets_calls_if_there_is_no_other_worker(world):
     """The worker stands still until the director has chosen it for the call."""
-    shop = Shop(world, "a")
+    shop = Shop(world, "a", patient=False)
     (director,) = shop.directors
     director.configure(cluster={"suspicion_multiplier": 100}, director={"silence_timeout": "30s", "connect_timeout": "60s"})
     with ThreadPoolExecutor(1) as pool, shop:
@@ -206,7 +188,7 @@ def a_director_without_the_rate_does_not_stand_in(world):
 
 @long_case
 def a_call_of_an_idempotent_route_outlives_its_director(world):
-    shop = Shop(world)
+    shop = Shop(world, patient=False)
     for director in shop.directors:
         director.configure(director={"routes": [{**ROUTES[0], "idempotent": True}]})
     with shop:
@@ -217,7 +199,7 @@ def a_call_of_an_idempotent_route_outlives_its_director(world):
 
 @case
 def clients_leave_a_director_that_reaches_no_worker(world):
-    with Shop(world) as shop:
+    with Shop(world, patient=False) as shop:
         a, b = shop.directors
         callers = [Caller(shop, [a], "a").comes_to(a, b) for _ in range(2)]
         world.bridge.ip(*(f"link set {node.place.port} type bridge_slave isolated on" for node in (a, shop.worker)))
@@ -233,23 +215,23 @@ def no_call_runs_in_another_cluster(world):
     with Shop(world) as shop:
         a, b = shop.directors
         callers = [Caller(shop, named, "a", kind).comes_to(a, b) for named, kind in (([a], "plain"), ([a, b], "plain"), ([a, b], "cluster"))]
-        stranger = shop.add("stranger", BUILD, cluster={"enabled": True, "name": "staging", "tags": {"role": "worker"}})
-        stranger.launch()
+        stranger = shop.add_worker(*SERVICE, name="stranger", cluster={"name": "staging", "seeds": []})
+        stranger.start()
         drain(b)
         drain(a)
         b.configure(cluster={"name": "staging", "seeds": [stranger.addr]})
         b.launch()
-        shop.serve(stranger)
+        service = shop.serve(stranger)
         shop.awaits(b)
-        ran = shop.services[stranger].log()
+        ran = service.log()
         for caller in callers:
-            until(lambda c=caller: '"staging"' in str(c.does("call", "job", 0.5)).replace("\\", "") or shop.services[stranger].log() != ran, PATIENCE_S,
+            until(lambda c=caller: '"staging"' in str(c.does("call", "job", 0.5)).replace("\\", "") or service.log() != ran, PATIENCE_S,
                   lambda c=caller: f"the client names the other cluster: {c.last}")
         a.launch()
-        check(shop.services[stranger].log() == ran, "the other cluster has run a call")
+        check(service.log() == ran, "the other cluster has run a call")
         for caller in callers:
             caller.comes_to(a)
-        check(shop.services[stranger].log() == ran, "the other cluster has run a call")
+        check(service.log() == ran, "the other cluster has run a call")
 
 
 @long_case
@@ -260,7 +242,7 @@ def releases_stand_in_for_each_other(world):
     shutil.copytree(f"{old}/../python/rpcnet", site / "rpcnet")
     shutil.copy(f"{old}/python/_native.abi3.so", site / "rpcnet")
     rates = {"rpc": {"rates": [{"method": "job*", "calls_per_second": 10000}]}}
-    with Shop(world, builds={"a": old}, a=rates, b=rates) as shop:
+    with Shop(world, builds={"a": old}, patient=False, a=rates, b=rates) as shop:
         for ends, stays in shop.directors, reversed(shop.directors):
             callers = [Caller(shop, [ends], ends.name, site=package).comes_to(ends, stays) for package in (site, None)]
             drain(ends)
@@ -273,5 +255,4 @@ def releases_stand_in_for_each_other(world):
 
 
 if __name__ == "__main__":
-    enter()
     sys.exit(main(__doc__))

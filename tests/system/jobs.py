@@ -1,16 +1,12 @@
 #!/usr/bin/env python3
-"""usage: tests/system/jobs.py [--rust] [--long] [CASE...]
+"""Services whose jobs take time run behind a director. The nodes have two lcores and default limits. A job
+ends when the test opens its gate. The cases are in tests/system/jobs/job_cases.py.
 
-Services whose jobs take time run behind a director. The nodes have two lcores and default limits. A job
-ends when the test opens its gate. The cases are in tests/system/jobs/job_cases.py; a CASE may be a pattern.
+With --long, each case runs with each pair of styles, in both orders, and uploads have 10 MB.
 
-  --rust  services in Rust, in place of those in C and Python
-  --long  each case with each pair of styles, in both orders; uploads of 10 MB
-
-example: tests/system/jobs.py 'redeployed.*'
+example: tests/system/jobs.py redeployed
 """
 import asyncio
-import fnmatch
 import importlib
 import sys
 from pathlib import Path
@@ -19,10 +15,13 @@ from typing import Any
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "jobs")]
 import rust_programs  # noqa: E402
-from cases import report  # noqa: E402
-from entry import ROOT, enter  # noqa: E402
+from cases import case, command_line, each, fixture, main  # noqa: E402
+from entry import ROOT  # noqa: E402
 from nodes import BUILD, LONG, PATIENCE_S, World  # noqa: E402
 from python_site import use_package  # noqa: E402
+
+PARSER = command_line(__doc__)
+PARSER.add_argument("--rust", action="store_true", help="services in Rust, in place of those in C and Python")
 
 # The styles of the services of the two workers.
 C, PYTHON, MORE_PYTHON, RUST = ("c", "c-blocking"), ("python-pool", "python-async"), ("python-processes", "python"), ("rust", "rust-all")
@@ -33,10 +32,10 @@ OF_NODES = ["loading", "all_redeployed", "full_queue", "added_worker", "drained_
 def plan() -> list[tuple[str, tuple[str, ...]]]:
     pairs = [RUST] if "--rust" in sys.argv else [C, PYTHON, MORE_PYTHON]
     if LONG:
-        runs = [(case, styles) for case in OF_SERVICES + OF_NODES for pair in pairs for styles in (pair, pair[::-1])]
+        runs = [(name, styles) for name in OF_SERVICES + OF_NODES for pair in pairs for styles in (pair, pair[::-1])]
         return [run for run in runs if run != ("open_streams", C[::-1])]  # each stream would take one of its two places
-    runs = [(case, pair) for pair in pairs[:2] for case in OF_SERVICES]
-    return runs if "--rust" in sys.argv else [*runs, ("redeployed", MORE_PYTHON), *((case, C) for case in OF_NODES)]
+    runs = [(name, pair) for pair in pairs[:2] for name in OF_SERVICES]
+    return runs if "--rust" in sys.argv else [*runs, ("redeployed", MORE_PYTHON), *((name, C) for name in OF_NODES)]
 
 
 def command(style: str) -> list[Any]:
@@ -45,28 +44,28 @@ def command(style: str) -> list[Any]:
     return [ROOT / BUILD / "tests/system/job-service", style] if style in C else [sys.executable, HERE / "jobs/service.py", style]
 
 
-def passes(case: Any, scene: Any) -> bool:
-    async def play() -> None:
-        with scene:
+@fixture(scope="module")
+def cluster(shared_world: World) -> Any:
+    use_package(shared_world.work)
+    return importlib.import_module("rig").Cluster(shared_world)
+
+
+def declare(name: str) -> None:
+    """Its variants are named by the style of the first service."""
+    async def play(cluster: Any, styles: tuple[str, ...]) -> str:
+        function = getattr(importlib.import_module("job_cases"), name)
+        with importlib.import_module("rig").Scene(cluster, f"{name}.{styles[0]}", list(map(command, styles))) as scene:
             async with asyncio.timeout(5 * PATIENCE_S):
-                await case(scene)
+                await function(scene)
                 await scene.end()
+        return function.__doc__
 
-    return report(scene.name, play, more=f": {case.__doc__}", logs=lambda: [f"service {n}: {service.log()[-600:]!r}" for n, service in enumerate(scene.services)])
-
-
-def main() -> bool:
-    enter(crate="--rust" in sys.argv)
-    patterns = [word for word in sys.argv[1:] if word not in ("--rust", "--long")] or ["*"]
-    runs = {f"{case}.{styles[0]}": (case, styles) for case, styles in plan()}
-    chosen = {name: run for name, run in runs.items() if any(pattern == run[0] or fnmatch.fnmatch(name, pattern) for pattern in patterns)}
-    if not chosen:
-        sys.exit(f"the cases are {', '.join(runs)}")
-    with World() as world:
-        use_package(world.work)
-        rig, cases = importlib.import_module("rig"), importlib.import_module("job_cases")
-        cluster = rig.Cluster(world)
-        return not all([passes(getattr(cases, case), rig.Scene(cluster, name, list(map(command, styles)))) for name, (case, styles) in chosen.items()])
+    variants = [styles for other, styles in plan() if other == name]
+    globals()[name] = case(each("styles", variants, [styles[0] for styles in variants])(play))
 
 
-sys.exit(main())
+for planned in dict(plan()):
+    declare(planned)
+
+if __name__ == "__main__":
+    sys.exit(main(PARSER, crate="--rust" in sys.argv))

@@ -5,7 +5,7 @@ import signal
 
 import rpcnet
 from nodes import LONG, PATIENCE_S, Node, check
-from rig import DIRECTOR, Scene, Service, eventually
+from rig import Scene, Service, eventually
 
 
 async def busy(scene: Scene, waiting: int) -> tuple[Service, Service, list[str]]:
@@ -106,8 +106,7 @@ async def open_streams(scene: Scene) -> None:
 async def added_worker(scene: Scene) -> None:
     """a node that joins gets jobs that waited before it started"""
     await busy(scene, 8)
-    node = scene.cluster.launch("worker")
-    scene.callback(node.stop)
+    node = scene.enter_context(scene.cluster.briefly(scene.cluster.add_worker(name=f"node-{scene.name}")))
     await asyncio.to_thread(node.wait_ready, PATIENCE_S)
     await scene.serve(node)
     await scene.settles([2, 2, 2], 6)
@@ -116,8 +115,7 @@ async def added_worker(scene: Scene) -> None:
 async def drained_director(scene: Scene) -> None:
     """large jobs that wait at a director that drains move to another"""
     await busy(scene, 0)
-    node = scene.cluster.launch("director", {"zone": "near"}, node={"drain_timeout": "4s"}, director=DIRECTOR)
-    scene.callback(node.stop)
+    node = scene.enter_context(scene.cluster.briefly(scene.cluster.add_director(f"node-{scene.name}", cluster={"tags": {"zone": "near"}}, node={"drain_timeout": "4s"})))
     await asyncio.to_thread(node.wait_ready, PATIENCE_S)
     await eventually(lambda: len(node.try_ask("workers", f"{scene.name}.unary").get("workers", [])) >= 2, True, "the new director knows the workers")
     await eventually(lambda: scene.cluster.director.id in node.members(), True, "the new director knows the other")

@@ -14,16 +14,16 @@ import itertools
 import os
 import re
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
 import rpcnet
-from nodes import PATIENCE_S, Failed, Node, World, check, until
+from fleet import Fleet
+from nodes import PATIENCE_S, Failed, Node, World, check
 from python_site import Program
 
 PLACES = 2
-DIRECTOR = {"enabled": True, "routes": [{"method": "*"}]}
 CLIENTS = 8  # so that both lcores of the director have some
 
 
@@ -34,23 +34,26 @@ async def eventually(read: Callable[[], object], wanted: object, what: str) -> N
         await asyncio.sleep(0.02)
 
 
-class Cluster:
-    """A director and its workers, with two lcores each and default limits. This process moves to a place beside them."""
+class Cluster(Fleet):
+    """A director and two workers, with two lcores each and default limits. This process moves to a place beside them."""
 
     def __init__(self, world: World) -> None:
-        self.world = world
-        self.director = self.launch("director", director=DIRECTOR)
-        self.workers = [self.launch("worker") for _ in range(2)]
+        super().__init__(world, limits=None, lcores={"count": 2})
+        self.add_director()
+        for _ in range(2):
+            self.add_worker()
+        self.start()
         world.place().move_in()
-        until(lambda: len(self.director.try_ask("workers", "echo").get("workers", [])) == 2, PATIENCE_S, "the director knows its workers")
-        for node in world.nodes:
-            node.wait_ready()
 
-    def launch(self, role: str, tags: dict[str, str] | None = None, **sections: Any) -> Node:
-        cluster = {"enabled": True, "tags": {"role": role, **(tags or {})}, "seeds": [node.addr for node in self.world.nodes[:1]]}
-        node = self.world.add(f"{role}-{len(self.world.nodes)}", limits=None, lcores={"count": 2}, cluster=cluster, **sections)
+    @contextlib.contextmanager
+    def briefly(self, node: Node) -> Iterator[Node]:
+        """Launches a node that was just added. It leaves the cluster with the block."""
+        (self.workers if node in self.workers else self.directors).remove(node)
         node.launch()
-        return node
+        try:
+            yield node
+        finally:
+            node.stop()
 
 
 class Service(Program):
@@ -79,7 +82,7 @@ class Scene(contextlib.ExitStack):
         self.callback(lambda: [task.cancel() for task in self.jobs.values()])
 
     def client(self, node: Node, **options: Any) -> rpcnet.AsyncClient:
-        return self.enter_context(rpcnet.AsyncClient(node.addr, ca=f"{self.cluster.world.certs}/node.crt", server_name="localhost", timeout=600, **options))
+        return self.enter_context(rpcnet.AsyncClient(node.addr, ca=self.cluster.ca, server_name="localhost", timeout=600, **options))
 
     async def serve(self, *nodes: Node) -> list[Service]:
         """Starts a service at each node, each in the next style."""
