@@ -96,6 +96,8 @@ PROGRAMS = {
     "rpcnet-call": f"{BUILD}/tools/rpcnet-call",
     "rpcnet-bench": f"{BUILD}/tools/bench/rpcnet-bench",
     "rpcnet-gen": f"{BUILD}/tools/rpcnet-gen/rpcnet-gen",
+    "rpcnet-gateway": f"{BUILD}/gateway/rpcnet-gateway",
+    "rpcnet-attach": f"{BUILD}/attach/rpcnet-attach",
     "rpcnet-certs": "tools/certs",
 }
 REFUSAL = re.compile(r"(unrecognized|invalid|unknown) option|is not an option|there is no (command|option)|is not a mode|"
@@ -103,7 +105,7 @@ REFUSAL = re.compile(r"(unrecognized|invalid|unknown) option|is not an option|th
 
 
 def options_in(text):
-    for letter, name, value in re.findall(r"^ {2,6}(?:(-\S), )?(--[\w-]+)([= ][A-Z])?", text, re.M):
+    for letter, name, value in re.findall(r"^ {2,6}(?:(-\S), )?(--[\w-]+)([= ]\[?[A-Z])?", text, re.M):
         yield from (word + (" VALUE" if value else "") for word in (letter, name) if word)
 
 

@@ -42,19 +42,21 @@ def dev_files(work: str) -> None:
         missing = set((STORED / "dev-files-1.txt").read_text().splitlines()) - layout(work)
         check(not missing, f"rpcnetd --dev does not make {missing}")
         check("olleh" in run(f"{BUILD}/tools/rpcnet-call", "--verify", "localhost", "reverse", "hello"), "the node does not answer")
-        generated_python(work)
+        site = use_package(work)
+        for module in sorted(STORED.glob("generated-python-*.txt")):
+            shutil.copyfile(module, site / "kv.py")
+            generated_python(work)
     # After an upgrade, today's programs read the configuration that the release has written.
     Path(work, "old.yaml").write_text((STORED / "dev-config-1.txt").read_text().replace("/WORK", work))
     run(f"{BUILD}/control/rpcnetd", "--check", "--config", f"{work}/old.yaml")
 
 
 def generated_python(work: str) -> None:
-    shutil.copyfile(STORED / "generated-python-1.txt", use_package(work) / "kv.py")
-    with Program(f"{work}/kv.log", sys.executable, STORED / "python-server-1.txt") as server:
+    with Program(f"{work}/kv.log", sys.executable, "-B", STORED / "python-server-1.txt") as server:
         listed = Path(work, "xdg_runtime_dir/rpcnet/8080/app.sock.methods")
         until(lambda: server.process.poll() is not None or "Kv.put" in listed.read_text(), PATIENCE_S, server.log)
         check(server.process.poll() is None, server.log())
-        check("version=1" in run(sys.executable, "-c", CLIENT), "the generated client gets another answer")
+        check("version=1" in run(sys.executable, "-B", "-c", CLIENT), "the generated client gets another answer")
 
 
 def methods_file(world: World) -> None:

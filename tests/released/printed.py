@@ -1,12 +1,14 @@
 """The names that a running director prints: fields of JSON, series of Prometheus, and routes of HTTP."""
 
+import contextlib
 import json
 import re
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from nodes import BUILD, PATIENCE_S, check, until
+from gateway import Gateway
+from nodes import BUILD, PATIENCE_S, Failed, check, until
 
 ASKED = ["status", "stats", "connections", "trace", "turns", "secrets", "members", "events", "workers", "workers echo", "route echo",
          "methods", "apps", "config", "reload --dry-run", "log", "block", "top --once", "stats --watch",
@@ -51,6 +53,7 @@ class Scene:
         self.node = world.add("director", cluster={"enabled": True}, director={"enabled": True, "routes": routes},
                               lcores={"trace_interval": "1ms"}, http={"enabled": True, "listen": "127.0.0.1:9090"})
         self.others = [world.add(role, cluster={"enabled": True, "tags": {"role": role}, "seeds": [self.node.addr]}) for role in ("worker", "idle")]
+        self.gateway = Gateway(world, self.node.place, [self.node], port=9190)
         for node in world.nodes:
             node.launch()
 
@@ -84,9 +87,9 @@ class Scene:
             self.app.kill()
             self.app.wait()
 
-    def get(self, path):
+    def get(self, path, addr="127.0.0.1:9090"):
         """The status and the body of an answer."""
-        body, status = self.node.place.run("curl", "-s", "--noproxy", "*", "-w", "\n%{http_code}", f"http://127.0.0.1:9090{path}").rsplit("\n", 1)
+        body, status = self.node.place.run("curl", "-s", "--noproxy", "*", "-w", "\n%{http_code}", f"http://{addr}{path}").rsplit("\n", 1)
         return int(status), body
 
     def logged_call(self) -> object:
@@ -117,10 +120,18 @@ class Scene:
             found = pool.map(lambda name: {f"{name} {path}" for value in sources[name] for path in fields(value)}, sources)
             return {name for names in found for name in names if not OCCASIONAL.search(name)}
 
-    def metrics(self):
+    def metrics(self, released):
+        """Some series appear only once the lcores have published the first call through the gateway."""
+        self.gateway.wait_ready()
+        self.node.place.run("curl", "-sSf", "--noproxy", "*", "-H", "Content-Type: application/json", "-d", "1", f"http://{self.gateway.addr}/echo")
+        with contextlib.suppress(Failed):  # the caller says what is missing
+            until(lambda: released <= self.series(), PATIENCE_S, "", 0.2)
+        return self.series()
+
+    def series(self):
         """ "counter rpc_errors_total{type=timeout}", "histogram rpc_latency_seconds_bucket{le}"."""
         found, kind = set(), ""
-        for line in self.get("/metrics")[1].splitlines():
+        for line in (self.get("/metrics")[1] + self.get("/metrics", self.gateway.http)[1]).splitlines():
             if line.startswith("# TYPE"):
                 kind = line.split()[3]
             elif not line.startswith("#"):

@@ -45,6 +45,7 @@ async fn handler(params: Vec<u8>) -> Result<Vec<u8>, RpcError> {
         (call.get("a"), call.time_left(), call.is_cancelled());
     call.add_metadata("a", "b")?;
     call.add_metadata("a", &params)?;
+    let () = call.send_metadata();
     let () = call.cancelled().await;
     Ok(params)
 }

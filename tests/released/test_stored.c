@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "codec/description.h"
+#include "control/host/cores.h"
 #include "control/shared/secret_file.h"
 #include "control/members/state_file.h"
 #include "harness/peer.h"
@@ -208,6 +209,18 @@ static void record_of_port_init_1_for_a_card(void **state) {
                       "echo 8 > " PAGES "nr_hugepages\n");
 }
 
+/* The card is on NUMA node 1. Somebody else has added a page to node 0 since. */
+static void record_of_port_init_1_with_numa_nodes(void **state) {
+#define SMALL_PAGES(node) RN_HOST_NODE #node "/hugepages/hugepages-2048kB/nr_hugepages"
+  (void)state;
+  machine_begin("nic:" CARD);
+  machine_set(RN_HOST_NODE "0/cpulist=0-3|" RN_HOST_NODE "1/cpulist=4-7|" DEV "numa_node=1");
+  machine_set(SMALL_PAGES(0) "=23|" SMALL_PAGES(1) "=22");
+  put_record("/run/rpcnet/port/" CARD ".json", "port-numa-1.json");
+  assert_int_equal(rn_host_fini(&m.host), RN_OK);
+  assert_string_equal(m.steps, "echo 4 > " SMALL_PAGES(0) "\necho 5 > " SMALL_PAGES(1) "\n");
+}
+
 static void record_of_port_init_1_for_an_interface(void **state) {
   (void)state;
   machine_begin("af_xdp:ens1");
@@ -245,6 +258,7 @@ int main(void) {
     cmocka_unit_test(sessions_file_1),
     cmocka_unit_test(descriptions_1),
     cmocka_unit_test_teardown(record_of_port_init_1_for_a_card, end_machine),
+    cmocka_unit_test_teardown(record_of_port_init_1_with_numa_nodes, end_machine),
     cmocka_unit_test_teardown(record_of_port_init_1_for_an_interface, end_machine),
     cmocka_unit_test(record_of_doctor_fix_1),
   };

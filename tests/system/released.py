@@ -49,7 +49,7 @@ def compare_printed(kinds, add):
     with World() as world, contextlib.ExitStack() as stack:
         stack.callback((scene := Scene(world)).end)
         scene.fill()
-        offered = {"json": lambda _: scene.json(), "metrics": lambda _: scene.metrics(), "routes": scene.routes}
+        offered = {"json": lambda _: scene.json(), "metrics": scene.metrics, "routes": scene.routes}
         return [compare(kind, offered[kind], add) for kind in kinds]
 
 

@@ -16,6 +16,7 @@
     <elf-symbol name='the_rpcnet_app_fd' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_idempotent' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_open' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='the_rpcnet_app_pause' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_process' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_remove' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_run' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -36,6 +37,7 @@
     <elf-symbol name='the_rpcnet_call_fail' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_fail_with' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_failf' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='the_rpcnet_call_give_back' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_is_cancelled' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_keep' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_left_ns' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -49,6 +51,7 @@
     <elf-symbol name='the_rpcnet_call_room' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_send' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_send_error' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='the_rpcnet_call_send_metadata' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_set_state' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_state' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_strf' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -67,6 +70,7 @@
     <elf-symbol name='the_rpcnet_client_idempotent' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_client_open' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_client_process' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='the_rpcnet_client_readmit' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_client_servers' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_client_start' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_client_start_with' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -149,6 +153,7 @@
     <elf-symbol name='the_rpcnet_stream_close' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_end' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_memory' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='the_rpcnet_stream_metadata' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_next' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_open' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_open_with' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -492,7 +497,7 @@
         <var-decl name='len' type-id='b59d7dce' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='rpcnet_call_options' is-struct='yes' visibility='default' size-in-bits='640' id='57ca8905'>
+    <class-decl name='rpcnet_call_options' is-struct='yes' visibility='default' size-in-bits='832' id='57ca8905'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='size' type-id='8f92235e' visibility='default'/>
       </data-member>
@@ -525,6 +530,15 @@
       </data-member>
       <data-member access='public' layout-offset-in-bits='576'>
         <var-decl name='origin' type-id='1c8f0f91' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='640'>
+        <var-decl name='caller_key' type-id='9c313c2d' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='704'>
+        <var-decl name='schema' type-id='9c313c2d' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='768'>
+        <var-decl name='admit' type-id='de5be0c0' visibility='default'/>
       </data-member>
     </class-decl>
     <class-decl name='rpcnet_choice' is-struct='yes' visibility='default' size-in-bits='256' id='e233f063'>
@@ -1232,6 +1246,7 @@
     <pointer-type-def type-id='f34f6f8e' size-in-bits='64' id='06d1a203'/>
     <pointer-type-def type-id='0305b225' size-in-bits='64' id='fe225f06'/>
     <pointer-type-def type-id='d4e9088e' size-in-bits='64' id='4ff53671'/>
+    <pointer-type-def type-id='168c1623' size-in-bits='64' id='8ae73f0c'/>
     <pointer-type-def type-id='c08a9327' size-in-bits='64' id='0c0ab278'/>
     <pointer-type-def type-id='f5f698dd' size-in-bits='64' id='d8f2dc5e'/>
     <pointer-type-def type-id='3c7318a7' size-in-bits='64' id='8142cf30'/>
@@ -1249,6 +1264,7 @@
     <pointer-type-def type-id='79d469ed' size-in-bits='64' id='9c2cbce6'/>
     <pointer-type-def type-id='46ab0d6a' size-in-bits='64' id='2f150041'/>
     <pointer-type-def type-id='fe4acfb8' size-in-bits='64' id='5f5430e1'/>
+    <pointer-type-def type-id='0b2413af' size-in-bits='64' id='de5be0c0'/>
     <pointer-type-def type-id='a265fe07' size-in-bits='64' id='78801e42'/>
     <pointer-type-def type-id='97934749' size-in-bits='64' id='6c98c6bc'/>
     <pointer-type-def type-id='8132d6b4' size-in-bits='64' id='95344f8f'/>
@@ -1367,6 +1383,7 @@
     <pointer-type-def type-id='37af2f18' size-in-bits='64' id='40744543'/>
     <pointer-type-def type-id='ca77e062' size-in-bits='64' id='8f433fbd'/>
     <pointer-type-def type-id='eecef106' size-in-bits='64' id='68224263'/>
+    <pointer-type-def type-id='d3160d95' size-in-bits='64' id='a3110746'/>
     <pointer-type-def type-id='68f819a2' size-in-bits='64' id='9bf8d9a1'/>
     <pointer-type-def type-id='274b267a' size-in-bits='64' id='86ff521f'/>
     <pointer-type-def type-id='baf4078e' size-in-bits='64' id='48945fe3'/>
@@ -1442,6 +1459,7 @@
     <var-decl name='the_rpcnet_app_fd' type-id='7d0bab66' mangled-name='the_rpcnet_app_fd' visibility='default' elf-symbol-id='the_rpcnet_app_fd'/>
     <var-decl name='the_rpcnet_app_idempotent' type-id='0c0ab278' mangled-name='the_rpcnet_app_idempotent' visibility='default' elf-symbol-id='the_rpcnet_app_idempotent'/>
     <var-decl name='the_rpcnet_app_open' type-id='9bf43478' mangled-name='the_rpcnet_app_open' visibility='default' elf-symbol-id='the_rpcnet_app_open'/>
+    <var-decl name='the_rpcnet_app_pause' type-id='8ae73f0c' mangled-name='the_rpcnet_app_pause' visibility='default' elf-symbol-id='the_rpcnet_app_pause'/>
     <var-decl name='the_rpcnet_app_process' type-id='8142cf30' mangled-name='the_rpcnet_app_process' visibility='default' elf-symbol-id='the_rpcnet_app_process'/>
     <var-decl name='the_rpcnet_app_remove' type-id='06d1a203' mangled-name='the_rpcnet_app_remove' visibility='default' elf-symbol-id='the_rpcnet_app_remove'/>
     <var-decl name='the_rpcnet_app_run' type-id='7d0bab66' mangled-name='the_rpcnet_app_run' visibility='default' elf-symbol-id='the_rpcnet_app_run'/>
@@ -1462,6 +1480,7 @@
     <var-decl name='the_rpcnet_call_fail' type-id='9bf8d9a1' mangled-name='the_rpcnet_call_fail' visibility='default' elf-symbol-id='the_rpcnet_call_fail'/>
     <var-decl name='the_rpcnet_call_fail_with' type-id='48945fe3' mangled-name='the_rpcnet_call_fail_with' visibility='default' elf-symbol-id='the_rpcnet_call_fail_with'/>
     <var-decl name='the_rpcnet_call_failf' type-id='86ff521f' mangled-name='the_rpcnet_call_failf' visibility='default' elf-symbol-id='the_rpcnet_call_failf'/>
+    <var-decl name='the_rpcnet_call_give_back' type-id='a3110746' mangled-name='the_rpcnet_call_give_back' visibility='default' elf-symbol-id='the_rpcnet_call_give_back'/>
     <var-decl name='the_rpcnet_call_is_cancelled' type-id='d1bd00ba' mangled-name='the_rpcnet_call_is_cancelled' visibility='default' elf-symbol-id='the_rpcnet_call_is_cancelled'/>
     <var-decl name='the_rpcnet_call_keep' type-id='11050938' mangled-name='the_rpcnet_call_keep' visibility='default' elf-symbol-id='the_rpcnet_call_keep'/>
     <var-decl name='the_rpcnet_call_left_ns' type-id='03c77438' mangled-name='the_rpcnet_call_left_ns' visibility='default' elf-symbol-id='the_rpcnet_call_left_ns'/>
@@ -1475,6 +1494,7 @@
     <var-decl name='the_rpcnet_call_room' type-id='fdf8ea4a' mangled-name='the_rpcnet_call_room' visibility='default' elf-symbol-id='the_rpcnet_call_room'/>
     <var-decl name='the_rpcnet_call_send' type-id='66973fd7' mangled-name='the_rpcnet_call_send' visibility='default' elf-symbol-id='the_rpcnet_call_send'/>
     <var-decl name='the_rpcnet_call_send_error' type-id='11c05bbd' mangled-name='the_rpcnet_call_send_error' visibility='default' elf-symbol-id='the_rpcnet_call_send_error'/>
+    <var-decl name='the_rpcnet_call_send_metadata' type-id='11c05bbd' mangled-name='the_rpcnet_call_send_metadata' visibility='default' elf-symbol-id='the_rpcnet_call_send_metadata'/>
     <var-decl name='the_rpcnet_call_set_state' type-id='48e2a332' mangled-name='the_rpcnet_call_set_state' visibility='default' elf-symbol-id='the_rpcnet_call_set_state'/>
     <var-decl name='the_rpcnet_call_state' type-id='d700dc73' mangled-name='the_rpcnet_call_state' visibility='default' elf-symbol-id='the_rpcnet_call_state'/>
     <var-decl name='the_rpcnet_call_strf' type-id='99cba633' mangled-name='the_rpcnet_call_strf' visibility='default' elf-symbol-id='the_rpcnet_call_strf'/>
@@ -1493,6 +1513,7 @@
     <var-decl name='the_rpcnet_client_idempotent' type-id='7353558f' mangled-name='the_rpcnet_client_idempotent' visibility='default' elf-symbol-id='the_rpcnet_client_idempotent'/>
     <var-decl name='the_rpcnet_client_open' type-id='aa700dbe' mangled-name='the_rpcnet_client_open' visibility='default' elf-symbol-id='the_rpcnet_client_open'/>
     <var-decl name='the_rpcnet_client_process' type-id='bdba931a' mangled-name='the_rpcnet_client_process' visibility='default' elf-symbol-id='the_rpcnet_client_process'/>
+    <var-decl name='the_rpcnet_client_readmit' type-id='b0f60297' mangled-name='the_rpcnet_client_readmit' visibility='default' elf-symbol-id='the_rpcnet_client_readmit'/>
     <var-decl name='the_rpcnet_client_servers' type-id='f8fefa6b' mangled-name='the_rpcnet_client_servers' visibility='default' elf-symbol-id='the_rpcnet_client_servers'/>
     <var-decl name='the_rpcnet_client_start' type-id='20fbced6' mangled-name='the_rpcnet_client_start' visibility='default' elf-symbol-id='the_rpcnet_client_start'/>
     <var-decl name='the_rpcnet_client_start_with' type-id='fbaf928d' mangled-name='the_rpcnet_client_start_with' visibility='default' elf-symbol-id='the_rpcnet_client_start_with'/>
@@ -1575,6 +1596,7 @@
     <var-decl name='the_rpcnet_stream_close' type-id='331004c4' mangled-name='the_rpcnet_stream_close' visibility='default' elf-symbol-id='the_rpcnet_stream_close'/>
     <var-decl name='the_rpcnet_stream_end' type-id='4a6cf9ed' mangled-name='the_rpcnet_stream_end' visibility='default' elf-symbol-id='the_rpcnet_stream_end'/>
     <var-decl name='the_rpcnet_stream_memory' type-id='9f06968c' mangled-name='the_rpcnet_stream_memory' visibility='default' elf-symbol-id='the_rpcnet_stream_memory'/>
+    <var-decl name='the_rpcnet_stream_metadata' type-id='ff25e9c9' mangled-name='the_rpcnet_stream_metadata' visibility='default' elf-symbol-id='the_rpcnet_stream_metadata'/>
     <var-decl name='the_rpcnet_stream_next' type-id='ff25e9c9' mangled-name='the_rpcnet_stream_next' visibility='default' elf-symbol-id='the_rpcnet_stream_next'/>
     <var-decl name='the_rpcnet_stream_open' type-id='b0e82fa7' mangled-name='the_rpcnet_stream_open' visibility='default' elf-symbol-id='the_rpcnet_stream_open'/>
     <var-decl name='the_rpcnet_stream_open_with' type-id='6c439524' mangled-name='the_rpcnet_stream_open_with' visibility='default' elf-symbol-id='the_rpcnet_stream_open_with'/>
@@ -1804,6 +1826,12 @@
       <parameter type-id='b0de04c1'/>
       <return type-id='95e97e5e'/>
     </function-type>
+    <function-type size-in-bits='64' id='168c1623'>
+      <parameter type-id='e13f4713'/>
+      <parameter type-id='80f4b756'/>
+      <parameter type-id='95e97e5e'/>
+      <return type-id='95e97e5e'/>
+    </function-type>
     <function-type size-in-bits='64' id='c08a9327'>
       <parameter type-id='e13f4713'/>
       <parameter type-id='80f4b756'/>
@@ -1895,6 +1923,11 @@
     </function-type>
     <function-type size-in-bits='64' id='fe4acfb8'>
       <parameter type-id='27da966a'/>
+      <return type-id='95e97e5e'/>
+    </function-type>
+    <function-type size-in-bits='64' id='0b2413af'>
+      <parameter type-id='eaa32e2f'/>
+      <parameter type-id='b59d7dce'/>
       <return type-id='95e97e5e'/>
     </function-type>
     <function-type size-in-bits='64' id='a265fe07'>
@@ -2258,6 +2291,12 @@
       <parameter type-id='e3d58a3e'/>
       <parameter type-id='a9fcda84'/>
       <parameter type-id='eaa32e2f'/>
+      <return type-id='48b5725f'/>
+    </function-type>
+    <function-type size-in-bits='64' id='d3160d95'>
+      <parameter type-id='e3d58a3e'/>
+      <parameter type-id='95e97e5e'/>
+      <parameter type-id='80f4b756'/>
       <return type-id='48b5725f'/>
     </function-type>
     <function-type size-in-bits='64' id='68f819a2'>
