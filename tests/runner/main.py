@@ -70,7 +70,7 @@ def run_rounds(tests: Sequence[Job], set_up: Sequence[Job], lanes: int, rounds: 
 def make_environment(request: Request) -> None:
     """Makes one environment that is enough for everything, builds included."""
     paths = {named.program_called(wish.name) for wish in request.wishes}
-    needs_peers = {"system", "interop", "release", "long"} & set(request.suites) or any(
+    needs_peers = {"system", "interop", "long"} & set(request.suites) or any(
         job.command[0] in paths and ("crate" in job.needs and job.suite != "long" or job.command[0] == "tests/system/consumers.py") for job in plan.TESTS)
     stage = "interop" if needs_peers else "quick" if request.suites == ["quick"] and not request.wishes else "test"
     script = f"source tools/lib/env.sh; rn_is_native {stage} || {{ rn_need_docker && rn_env {stage} >/dev/null; }}"

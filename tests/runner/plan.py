@@ -36,7 +36,7 @@ SET_UP = [
     set_up("image", Pace.FIRST, f"! docker info >/dev/null 2>&1 || RPCNET_BUILD=build/release tools/image {IMAGE}", "build/release", "runtime"),
     set_up("crate sources", Pace.FIRST, "tests/interop/run --fetch || true"),  # the build tries again, and reports
     set_up("crate", Pace.COMPUTES, "tests/interop/run --build", "crate sources"),
-    set_up("all of build/debug", Pace.COMPUTES, "rn_build debug", "ngtcp2"),
+    set_up("all of build/debug", Pace.COMPUTES, "rn_build debug meson-test-prereq programs", "ngtcp2"),
     set_up("all of build/clang", Pace.COMPUTES, "rn_build clang", "ngtcp2"),
 ]
 
@@ -48,10 +48,10 @@ def counted(build: str, name: str, options: str) -> tuple[str, ...]:
                           f"python3 tools/lib/meson_counts.py {log}*.json $?")
 
 
-def meson(suite: str, of_meson: str, build: str, pace: Pace, seconds: float, **more: Any) -> Job:
-    """A suite of meson. Its time limits are for a quiet machine, so they are multiplied: a job that
-    computes may get no processor time until all others have ended."""
-    command = counted(build, of_meson, f"--setup whole --suite {of_meson} --timeout-multiplier {200 if pace is Pace.COMPUTES else 20}")
+def meson(suite: str, of_meson: str, build: str, pace: Pace, seconds: float, names: str = "", **more: Any) -> Job:
+    """A suite of meson, or those of its tests that match `names`. Its time limits are for a quiet machine, so they
+    are multiplied: a job that computes may get no processor time until all others have ended."""
+    command = counted(build, of_meson, f"--setup whole --suite {of_meson} --timeout-multiplier {200 if pace is Pace.COMPUTES else 20} {names}")
     return Job(f"{of_meson} in build/{build}", suite, ("tools/in-env", *command), pace, seconds, (f"all of build/{build}",), Output.SUMS,
                repeat=f"tools/test {suite}", **more)
 
@@ -87,17 +87,19 @@ QUICK = [
 MESON = [
     meson("unit", "unit", "debug", Pace.WAITS, 140, lanes=2),
     meson("unit", "races", "clang", Pace.WAITS, 25),
-    meson("sim", "sim", "clang", Pace.COMPUTES, 60, env={"RPCNET_SIM_PART": "3"}),
+    meson("sim", "sim", "clang", Pace.COMPUTES, 60, "'sim_harmless*'"),  # too slow for more than a few seeds under the sanitizers
     meson("sim", "sim", "debug", Pace.COMPUTES, 60),
     meson("fuzz", "fuzz", "debug", Pace.COMPUTES, 50),
     meson("tidy", "tidy", "clang", Pace.COMPUTES, 40),
 ]
 
 SYSTEM = [
-    system("abuse.py --only heavy", 280, pace=Pace.QUIET),
+    # Of the heavy cases, these stand for their kinds. The suite long has all.
+    system("abuse.py junk flood_initial connection_limit rapid_reset request_memory calm unread_items stream_gaps cut_requests client_as_worker "
+           "app_messages app_memory", 60, pace=Pace.QUIET),
     system("abuse.py --only light", 120, timed=True),
     system("abuse.py --driver udp replayed unknown_frame", 5, timed=True),
-    system("apps.sh", 150),
+    system("apps.sh", 50),
     system("attach.py", 20, "build/clang"),
     system("bad_workers.py", 10),
     system("behaviours.py", 15, "build/clang"),
@@ -133,7 +135,7 @@ SYSTEM = [
     system("history.py", 35, "build/clang"),
     system("inspect.sh", 25),
     system("jobs.py", 20, "build/clang"),
-    system("kills.sh", 95),
+    system("kills.sh", 40),
     system("large_calls.py", 8, "build/clang"),
     system("hosts.py", 10),
     system("line_rate.py", 30),

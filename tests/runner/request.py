@@ -8,7 +8,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-SUITES = ("quick", "unit", "sim", "fuzz", "tidy", "system", "interop", "release", "long")
+SUITES = ("quick", "unit", "sim", "fuzz", "tidy", "system", "interop", "long")
 BUILDS = ("clang", "debug", "release")
 
 

@@ -1,5 +1,5 @@
 # The part of its seeds that each simulation runs (part.h): a tenth with sanitizers, which are slow.
-# tools/test runs a third in the optimised build, a tenth with "quick", and all with "long".
+# In the optimised build, tools/test runs a tenth with "quick", and all with "long".
 sim_args = '-DSIM_PART_USUAL=' + (get_option('b_sanitize').contains('address') ? '10' : '1')
 
 foreach name : ['bandwidth', 'crowd', 'handshake', 'links', 'migration', 'rotation']

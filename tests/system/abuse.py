@@ -277,7 +277,7 @@ def main():
     parser.add_argument("--list", action="store_true")
     parser.add_argument("cases", nargs="*")
     options = parser.parse_args()
-    options.cases = options.cases or [name for name in wanted() if not name.startswith("end of ")]
+    options.cases = [name for name in wanted() if not name.startswith("end of ")] or options.cases
     if options.driver:
         os.environ["RPCNET_DRIVER"] = nodes.DRIVER = options.driver
     from abuse import datagrams, quic, rpc, shares, turns, handshakes, http, costly, crowds, director, peers, gossip, apps, waiting  # noqa: F401 they fill the table, in this order

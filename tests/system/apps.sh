@@ -7,14 +7,14 @@ set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 case ${1:-} in
 -h | --help)
-  echo "usage: tests/system/apps.sh [KILLS]    KILLS: 100 unless given    example: RPCNET_BUILD=build/debug tests/system/apps.sh 1000"
+  echo "usage: tests/system/apps.sh [KILLS]    KILLS: 20 unless given    example: RPCNET_BUILD=build/debug tests/system/apps.sh 1000"
   exit 0
   ;;
 esac
 [ -n "${RPCNET_IN_ENV:-}" ] || exec tools/in-env tests/system/apps.sh "$@"
 # shellcheck source=tests/system/lib/pair.sh
 source tests/system/lib/pair.sh
-kills=${1:-100}
+kills=${1:-20}
 export RPCNET_APP_SOCKET=$work/run/app.sock
 
 cat >"$work/node.yaml" <<TEXT

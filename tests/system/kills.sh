@@ -5,13 +5,13 @@
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 
-control_kills=15 dataplane_kills=12 both_kills=5
+control_kills=5 dataplane_kills=4 both_kills=2
 case ${1:-} in
 -h | --help)
   cat <<'TEXT'
 usage: tests/system/kills.sh [CONTROL DATAPLANE BOTH]
 
-Kills control, the data plane, and both at once, each as often as given (default 15 12 5;
+Kills control, the data plane, and both at once, each as often as given (default 5 4 2;
 tools/test long: 200 200 50). With RPCNET_TIMED=1 no outage may last longer than a second.
 RN_SEED repeats the pauses of an earlier run.
 

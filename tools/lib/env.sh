@@ -92,11 +92,11 @@ rn_docker_build() {
   rn_say "made $tag in $((SECONDS - start)) s"
 }
 
-# rn_locked COMMAND...: runs one such command at a time on this machine, so that scripts started
-# together make an image only once.
+# rn_locked COMMAND...: runs the same command only once at a time on this machine, so that scripts
+# started together make an image only once.
 rn_locked() {
   local lock
-  lock=${TMPDIR:-/tmp}/rpcnet-env-$(id -u).lock
+  lock=${TMPDIR:-/tmp}/rpcnet-env-$(id -u)-$(rn_hash <<<"$*").lock
   (
     flock 9
     "$@"
