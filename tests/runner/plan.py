@@ -125,6 +125,7 @@ SYSTEM = [
     system("doctor.py", 20, pace=Pace.QUIET),
     system("documented.py", 100, "image", "build/clang", holds=TOPOLOGIES),
     system("dpdk.sh", 10),
+    system("filters.py", 10),
     system("grpc_servicers.py", 20, "build/clang"),
     system("gateway.py", 20, "build/clang"),
     system("gateway_calls.py", 25, "build/clang"),
