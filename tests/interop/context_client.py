@@ -3,15 +3,14 @@
 
 A client of the ALPN name rpcnet/1 on aioquic, written from docs/reference/protocol.md alone. It shows that the
 page is enough, so it must take nothing from our sources. Each case calls a worker directly, and
-through a director. CASE is a pattern of the names that it prints.
+through a director.
 
 Prints "ok NAME" or "not ok NAME: why" lines.
 
-example: tests/interop/context_client.py 'director/*'
+example: tests/interop/context_client.py '*director]'
 """
 import contextlib
 import datetime
-import fnmatch
 import ipaddress
 import json
 import os
@@ -32,11 +31,11 @@ enter()
 from aioquic.quic import events  # noqa: E402
 from aioquic.quic.configuration import QuicConfiguration  # noqa: E402
 from aioquic.quic.connection import QuicConnection  # noqa: E402
-from cases import report  # noqa: E402
+from cases import case, each, fixture, main  # noqa: E402
 from cryptography import x509  # noqa: E402
 from cryptography.hazmat.primitives import hashes, serialization  # noqa: E402
 from cryptography.hazmat.primitives.asymmetric import ec  # noqa: E402
-from nodes import PATIENCE_S, PORT, Failed, World, check, until  # noqa: E402
+from nodes import PATIENCE_S, PORT, Failed, check, until  # noqa: E402
 
 PAGE = Path("docs/reference/protocol.md").read_text(encoding="utf-8")
 
@@ -343,6 +342,23 @@ class Lab:
         return json.loads(until(lines, PATIENCE_S, "the worker logs the trace")[0][0])
 
 
+@fixture(scope="module")
+def lab(shared_world):
+    with contextlib.ExitStack() as cleanup:
+        yield Lab(shared_world, cleanup)
+
+
+@fixture(scope="module", params=["direct", "director"])
+def way(request):
+    return request.param
+
+
+@fixture
+def client(lab, way):
+    with lab.connect(lab.worker if way == "direct" else lab.director) as made:
+        yield made
+
+
 @contextlib.contextmanager
 def counts(node, name, more):
     before = node.total("rpc", name)
@@ -404,6 +420,7 @@ def block_in_words(table, data):
     return ", ".join(words + ["unknown fields to pass on"] * passed_on) or "empty"
 
 
+@case
 def examples_are_read_and_written():
     for table, data, said in example_blocks():
         check(block_in_words(table, data) == said, f"[{data.hex(' ')}] is read as {block_in_words(table, data)}, not {said}")
@@ -431,6 +448,7 @@ def fails(answer, code, text, not_run):
     check(not streaming or answer.body[-1:] == [FAILED_ITEM], answer)
 
 
+@case
 def examples_are_served(lab, client):
     for table, data, said in example_blocks():
         if table != "context":
@@ -442,16 +460,19 @@ def examples_are_served(lab, client):
             check(answer.body == b"hello" or (said.startswith("time") and answer.code == "DEADLINE_EXCEEDED"), f"{said}: {answer}")
 
 
+@case
 def empty_context(lab, client):
     answered = client.read(client.open(block() + request(1, "echo", bytes.fromhex("deadbeef"))))
     check(answered == dumps_after("with 500 ms left")[1], f"the answer is [{answered.hex(' ')}]")
 
 
+@case
 def full_context(lab, client):
     line = lab.record(client, (WANTS_LOAD, b""), entry(b"a-z_0.9", b""), HOUR, (HASH_KEY, b"\0\xff"), entry(b"token", b"t" * 100), (TRACE_STATE, b"a=b"), entry(b"a-z_0.9", b"\0"))
     check((line.get("parent_id"), line.get("metadata")) == ("22" * 8, {"token": "t" * 100}), line)
 
 
+@case
 def unknown_and_ignored_fields(lab, client):
     unknown = [(0, b""), (32, b"even"), (33, b"odd"), (33, b"again"), (16383, bytes(300)), (CODE, bytes(9)), (NOT_RUN, b""), (NOT_RUN, b"")]
     line = lab.record(client, *unknown, entry(b"token", b"behind"))
@@ -460,25 +481,30 @@ def unknown_and_ignored_fields(lab, client):
         client.echoes(block(ignored))
 
 
+@case
 def unknown_method(lab, client):
     fails(client.call(block(), "no_such_method"), "UNIMPLEMENTED", b"Unknown method: no_such_method", not_run=True)
 
 
+@case
 def error_of_a_handler(lab, client):
     fails(client.call(block(), "fail", b"why"), "UNKNOWN", b"Stream error: why", not_run=False)
 
 
+@case
 def no_time_left(lab, client):
     for zero in (b"", bytes(8)):
         fails(client.call(block((TIME_LEFT, zero)), "echo"), "DEADLINE_EXCEEDED", b"Request timeout: the caller's deadline has passed", not_run=True)
 
 
+@case
 def sleep_beyond_its_time(lab, client):
     # On a busy machine the time can run out before the handler starts.
     fails(client.call(block((TIME_LEFT, integer(100_000))), "sleep", SLEEP_AN_HOUR), "DEADLINE_EXCEEDED", b"Request timeout: the caller's deadline has passed", not_run=None)
     check(client.call(block(HOUR), "sleep", struct.pack("<Q", 20)).code == "OK", "a sleep within its time failed")
 
 
+@case
 def stream_with_trailer(lab, client):
     stream = client.open(block(HOUR, entry(b"token", b"abc")) + frames(b"echo_stream", b"first"))
     client.wait(lambda: b"first" in stream.data, "the first item comes back")
@@ -487,18 +513,22 @@ def stream_with_trailer(lab, client):
     check((answer.body, answer.code) == ([b"first", b"x" * 5000], "OK"), answer)
 
 
+@case
 def failed_streams(lab, client):
     fails(client.stream(block(), "no_such_stream", b"item"), "UNIMPLEMENTED", b"Unknown method: no_such_stream", not_run=True)
     fails(client.stream(block(), "count_stream", struct.pack("<I", 1)), "PERMISSION_DENIED", b"Permission denied: count_stream", not_run=True)
     fails(client.stream(block((TIME_LEFT, b"")), "echo_stream", b"item"), "DEADLINE_EXCEEDED", b"Request timeout: the caller's deadline has passed", not_run=True)
 
 
+@case
 def stream_beyond_its_time(lab, client):
     endless = client.open(block((TIME_LEFT, integer(100_000))) + frames(b"echo_stream", b"item"))
     client.wait(lambda: endless.fin or endless.reset is not None, "the stream ends")
     fails(stream_answer(client.read(endless)), "DEADLINE_EXCEEDED", b"Request timeout: the caller's deadline has passed", not_run=None)
 
 
+@case
+@each("way", ["direct"])
 def load_report(lab, client):
     def reported(kind, sleep_ms=0):
         status = client.call(block((WANTS_LOAD, b"")), "sleep", struct.pack("<Q", sleep_ms)).ending
@@ -513,6 +543,7 @@ def load_report(lab, client):
     check(not client.echoes(block()).ending, "a report that nobody asked for")
 
 
+@case
 def block_above_the_limit(lab, client):
     most = BLOCK_LIMIT - (DIRECTOR_ROOM if client.node is lab.director else 0)
     client.echoes(block((33, bytes(most - 3))))
@@ -523,6 +554,7 @@ def block_above_the_limit(lab, client):
     client.echoes(block())
 
 
+@case
 def malformed_blocks(lab, client):
     broken = [(TIME_LEFT, bytes(9)), (ADDRESS, bytes(5)), (NAMES, b"dns:a"), (METADATA, b""), (METADATA, b"\5ab"), entry(b"", b"v"), entry(b"a b", b"")]
     blocks = [*map(block, broken), block((HASH_KEY, b"a"), (HASH_KEY, b"b")), b"\x01\x21"]
@@ -533,6 +565,7 @@ def malformed_blocks(lab, client):
     client.echoes(block())
 
 
+@case
 def client_is_not_believed(lab, client):
     with counts(client.node, "callers_ignored", 2):
         fails(client.call(block(CLAIMED_ADDRESS, CLAIMED_NAMES), "reverse"), "PERMISSION_DENIED", b"Permission denied: reverse", not_run=True)
@@ -543,6 +576,8 @@ def client_is_not_believed(lab, client):
         check(answer.body == b"cba", f"alice herself got {answer}")
 
 
+@case
+@each("way", ["direct"])
 def trusted_director_is_believed(lab, client):
     with lab.connect(client.node, "director") as director, counts(client.node, "callers_ignored", 1):
         answer = director.call(block(CLAIMED_ADDRESS, CLAIMED_NAMES), "reverse", b"abc")
@@ -552,44 +587,5 @@ def trusted_director_is_believed(lab, client):
         fails(director.call(block(CLAIMED_NAMES), "reverse"), "PERMISSION_DENIED", b"Permission denied: reverse", not_run=True)
 
 
-BOTH_WAYS = (
-    examples_are_served,
-    empty_context,
-    full_context,
-    unknown_and_ignored_fields,
-    unknown_method,
-    error_of_a_handler,
-    no_time_left,
-    sleep_beyond_its_time,
-    stream_with_trailer,
-    failed_streams,
-    stream_beyond_its_time,
-    block_above_the_limit,
-    malformed_blocks,
-    client_is_not_believed,
-)
-WAYS = {"direct": (*BOTH_WAYS, load_report, trusted_director_is_believed), "director": BOTH_WAYS}
-
-
-def with_a_client(lab, way, case):
-    with lab.connect(lab.worker if way == "direct" else lab.director) as client:
-        case(lab, client)
-
-
-def main():
-    def chosen(name):
-        return any(fnmatch.fnmatch(name, pattern) for pattern in sys.argv[1:] or ["*"])
-
-    results = [report("page/examples", examples_are_read_and_written)] if chosen("page/examples") else []
-    cases = [(name, way, case) for way, listed in WAYS.items() for case in listed if chosen(name := f"{way}/{case.__name__}")]
-    if cases:
-        with contextlib.ExitStack() as cleanup:
-            lab = Lab(cleanup.enter_context(World()), cleanup)
-            results += [report(name, with_a_client, lab, way, case) for name, way, case in cases]
-    if not results:
-        return f"no such case: {' '.join(sys.argv[1:])}"
-    return 0 if all(results) else 1
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(__doc__))

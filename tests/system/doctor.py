@@ -11,7 +11,6 @@ before those of a busy machine, each measured for 2 s.
 
 example: tests/system/doctor.py --long busy_core
 """
-import argparse
 import concurrent.futures
 import contextlib
 import fnmatch
@@ -27,21 +26,24 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import case, long_case, matching, report  # noqa: E402
-from entry import enter  # noqa: E402
-from nodes import BUILD, PATIENCE_S, World, check, run, timely, until  # noqa: E402
+from cases import case, command_line, fixture, long_case, main  # noqa: E402
+from nodes import BUILD, PATIENCE_S, check, run, timely, until  # noqa: E402
 
 PROGRAMS = ("control/rpcnetd", "control/rpcnet-control", "control/rpcnet-resolve", "control/rpcnet-relay", "dataplane/rpcnet-dataplane", "tools/rpcnetctl", "sdk/client/librpcnet.so.0")
 EXIT_STATUS = {"note": 0, "slow": 1, "broken": 2}
 RATE = 1000  # calls a second
+PARSER = command_line(__doc__)
+PARSER.add_argument("--verbose", action="store_true", help="all answers of doctor")
+PARSER.add_argument("--seconds", type=int, help="of each measurement")
+PARSER.add_argument("--runs", type=int, default=20, help="of the healthy cluster")
 
 
 class Scene:
     """Nodes run from a copy of the programs, which one fault replaces. `undo` ends what a case has
     begun."""
 
-    def __init__(self, world, options):
-        self.world, self.options, self.clients, self.undo = world, options, world.place(), None
+    def __init__(self, world, options, undo):
+        self.world, self.options, self.clients, self.undo = world, options, world.place(), undo
         self.seconds = options.seconds or (10 if options.long else 2)
         world.build = f"{world.work}/build"
         for program in PROGRAMS:
@@ -49,13 +51,8 @@ class Scene:
             shutil.copy(f"{BUILD}/{program}", f"{world.build}/{program}")
         run("chmod", "-R", "a+rX", world.build)
 
-    def play(self, one):
-        with contextlib.ExitStack() as self.undo:
-            one(self)
-
     def node(self, **sections):
         node = self.world.add(f"n{len(self.world.nodes)}", **sections)
-        self.undo.callback(node.end)
         node.start()
         return node
 
@@ -113,6 +110,12 @@ class Scene:
         finding, _ = until(is_first, timely(0), lambda: f"named first: {said}")
         check(finding["command"], f"no command: {said}")
         print(f"# {said}")
+
+
+@fixture
+def scene(world):
+    with contextlib.ExitStack() as undo:
+        yield Scene(world, PARSER.parse_intermixed_args(), undo)
 
 
 # ---- the eleven faults ----
@@ -287,19 +290,5 @@ def fix_measures_again_and_undo_puts_back(scene):
     check(fnmatch.fnmatch(said, "\n".join(steps) + "\n"), said)
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--long", action="store_true")
-    parser.add_argument("--verbose", action="store_true", help="all answers of doctor")
-    parser.add_argument("--seconds", type=int, help="of each measurement")
-    parser.add_argument("--runs", type=int, default=20, help="of the healthy cluster")
-    parser.add_argument("case", nargs="*", default=["*"])
-    options = parser.parse_args()
-    enter()
-    with World() as world:
-        scene = Scene(world, options)
-        return not all([report(one.__name__, scene.play, one) for one in matching(options)])
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(PARSER))
