@@ -10,7 +10,6 @@ Prints "ok NAME" or "not ok NAME: why" lines, and measured values after "#".
 example: tests/interop/balancers.py 'nftables*'
 """
 import contextlib
-import fnmatch
 import json
 import shutil
 import signal
@@ -20,8 +19,8 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import CASES, case, main, note
-from entry import ROOT, enter
+from cases import case, main, note
+from entry import ROOT
 from nodes import PORT, Namespace, check, run, until
 from wiring import sysctl
 
@@ -297,8 +296,12 @@ def register(name, steps, *arguments, clear_ids=False):
         with contextlib.ExitStack() as stack:
             steps(*arguments, Site(world, stack, clear_ids))
 
-    one.__name__ = name
-    case(one)
+    def in_guest():
+        guest = ["tests/guest/boot", "--no-iommu", "--own-time", "--memory", "4G", "--qemu", "-smp 1 -cpu max,la57=off"]
+        for line in run("env", "RPCNET_GUEST_SECONDS=5400", *guest, "tests/interop/balancers.py", name).splitlines():
+            note(line.removeprefix("# "))
+
+    globals()[name] = case(in_guest if Ipvs in arguments and not HAS_IPVS else one)
 
 
 HAS_IPVS = IN_GUEST or Path("/proc/net/ip_vs").exists()
@@ -311,22 +314,11 @@ if not IN_GUEST:
     register("nftables_wrong_file", wrong_file)
     register("same_server_id_twice", same_id, clear_ids=True)
     register("vrrp_kill", shared_address)
-for scene in SCENES if HAS_IPVS else ():
+for scene in SCENES:
     register(f"ipvs_{scene.__name__}", scene, Ipvs)
 
 
-def here_and_in_guest():
-    def selects(names):
-        return any(fnmatch.fnmatch(name, word) for name in names for word in [word for word in sys.argv[1:] if not word.startswith("-")] or ["*"])
-
+if __name__ == "__main__":
     if IN_GUEST:
         run("modprobe", "-a", "veth", "bridge", "ip_vs", "ip_vs_mh")
-    needs_guest = not HAS_IPVS and selects(f"ipvs_{scene.__name__}" for scene in SCENES)
-    status = main(__doc__) if not needs_guest or selects(one.__name__ for one in CASES) else 0
-    guest = ["env", "RPCNET_GUEST_SECONDS=5400", "tests/guest/boot", "--no-iommu", "--own-time", "--memory", "4G", "--qemu", "-smp 1 -cpu max,la57=off"]
-    return status or (needs_guest and subprocess.run([*guest, "tests/interop/balancers.py", *sys.argv[1:]], check=False).returncode)
-
-
-if __name__ == "__main__":
-    enter(crate=True, stage="--balancers")
-    sys.exit(int(here_and_in_guest()))
+    sys.exit(main(__doc__, crate=True, stage="--balancers"))

@@ -7,13 +7,11 @@ program has both sides of each change in tests/harness/changes.py, and decodes w
 example: tests/interop/compatible.py
 """
 import sys
-import tempfile
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 import changes
-from cases import report
-from entry import enter
+from cases import case, main
 from nodes import BUILD, check, run
 from toolchain import Crate, cached_rustc
 
@@ -55,7 +53,8 @@ def side(number):
     return f"mod side{number} {{\n{changes.modules(number)}pub fn of(method: &str) -> super::Side {{ match method {{\n{arms}_ => panic!() }} }} }}\n"
 
 
-def compare(work):
+@case
+def verdicts_agree_with_serde(work):
     (work / "main.rs").write_text(MAIN + side(0) + side(1), encoding="utf-8")
     program = cached_rustc(work / "compatible", work / "main.rs", Crate().options)
 
@@ -67,10 +66,5 @@ def compare(work):
     check(not wrong, "\n".join(wrong[:20]))
 
 
-def main():
-    enter(crate=True)
-    with tempfile.TemporaryDirectory() as work:
-        return not report("--check-compatible agrees with serde", compare, Path(work))
-
-
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(__doc__, crate=True))

@@ -1,24 +1,24 @@
 #!/usr/bin/env python3
-"""usage: tests/interop/pairs.py
+"""usage: tests/interop/pairs.py [CASE...]
 
 One typed service, examples/kv.rpc.rs, is served from C, Python and Rust behind `rpcnetd --dev`, and called from C, Python,
 the Rust crate and the shell. Each of the twelve pairs has to give the same answers: results, errors with their fields, and
-a stream with an error among its items. The programs are those of examples.
+a stream with an error among its items. The programs are those of examples. The cases are pair[SERVER-CLIENT].
 
-example: tests/interop/pairs.py
+example: tests/interop/pairs.py 'pair[Rust-shell]'
 """
 import json
 import os
 import subprocess
 import sys
-import tempfile
 from functools import partial
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 import rust_programs
-from cases import report
-from entry import ROOT, enter
+from cases import case, each, fixture, main
+from entry import ROOT
+from evidence import work_directory
 from nodes import BUILD, PATIENCE_S, check, run, until
 from python_site import Program, be_alone, dev_node, generate_python, use_package
 
@@ -77,43 +77,50 @@ def from_shell(options, verb, first, *rest):
     return status, list(map(translated, lines))
 
 
-def build(work, servers, clients):
+def build(work):
+    """Returns the command of each server, and a function for each client."""
     generate_python("examples/kv.rpc.rs", use_package(work))
     run(f"{BUILD}/tools/rpcnet-gen/rpcnet-gen", "--input", "examples/kv.rpc.rs", "--output", work)
     in_c = {side: work / f"kv-{side}" for side in ("server", "client")}
     for side, library in ("server", "sdk/app/librpcnet-app.a"), ("client", "sdk/client/librpcnet.a"):
         run("gcc", "-Iinclude", f"-I{work}", "-o", in_c[side], f"examples/kv_{side}.c", work / "kv/types.c", work / f"kv/{side}.c",
             f"{BUILD}/lib/codec/librpcnet-codec.a", f"{BUILD}/{library}", "-lssl", "-lcrypto", "-lyyjson")
-    servers.update({"C": [in_c["server"]], "Python": [sys.executable, "examples/python/kv_server.py"], "Rust": [rust_programs.kv_server()]})
-    clients.update({"C": partial(printed, in_c["client"], NODE), "Python": from_python, "Rust": partial(printed, rust_programs.kv_client(), NODE)})
+    return ({"C": [in_c["server"]], "Python": [sys.executable, "examples/python/kv_server.py"], "Rust": [rust_programs.kv_server()]},
+            {"C": partial(printed, in_c["client"], NODE), "Python": from_python, "Rust": partial(printed, rust_programs.kv_client(), NODE)})
 
 
-def talk(name, client):
-    for words, lines in SCRIPT:
-        wanted = int(lines[0].startswith("error: ")), [line.replace("@", name) for line in lines]
-        got = client(*(word.replace("@", name) for word in words))
-        check(got == wanted, f"{words}: {got} in place of {wanted}")
-
-
-def main():
-    enter(crate=True)
-    with tempfile.TemporaryDirectory(dir="/tmp") as temporary:
-        work, servers, clients, passed = Path(temporary), {}, {}, []
-        if not report("the programs of examples compile", build, work, servers, clients):
-            return 1
+@fixture(scope="module")
+def scene():
+    with work_directory() as work:
+        servers, clients = build(work)
         be_alone(work)
         with dev_node(work):
             os.environ["PATH"] = f"{ROOT / BUILD}/tools/rpcnet-gen:{os.environ['PATH']}"
             os.environ["RPCNET_CA"] = f"{os.environ['XDG_STATE_HOME']}/rpcnet/node.crt"
-            for language, command in servers.items():
-                shell = clients["shell"] = partial(from_shell, ["--definition", "examples/kv.rpc.rs"] if language == "Rust" else [])
-                with Program(work / f"{language}.log", *command) as server:
-                    until(lambda shell=shell: all(shell(*words)[1][0].startswith("error: ") for words in (["get", ""], ["put", "", ""], ["scan", ""])), PATIENCE_S,
-                          lambda shell=shell, log=server.log: f"{shell('get', '')}; {log()}")
-                    passed += [report(f"{name} calls {language}: {len(SCRIPT)} answers", talk, name, client) for name, client in clients.items()]
-                    server.process.terminate()
-                    server.wait()
-        return not all(passed)
+            yield work, servers, clients
 
 
-sys.exit(main())
+@fixture(scope="module", params=["C", "Python", "Rust"])
+def clients(scene, request):
+    """The server of one language runs for them."""
+    (work, servers, others), language = scene, request.param
+    shell = partial(from_shell, ["--definition", "examples/kv.rpc.rs"] if language == "Rust" else [])
+    with Program(work / f"{language}.log", *servers[language]) as server:
+        until(lambda: all(shell(*words)[1][0].startswith("error: ") for words in (["get", ""], ["put", "", ""], ["scan", ""])), PATIENCE_S,
+              lambda: f"{shell('get', '')}; {server.log()}")
+        yield {**others, "shell": shell}
+        server.process.terminate()
+        server.wait()
+
+
+@case
+@each("name", ["C", "Python", "Rust", "shell"])
+def pair(clients, name):
+    for words, lines in SCRIPT:
+        wanted = int(lines[0].startswith("error: ")), [line.replace("@", name) for line in lines]
+        got = clients[name](*(word.replace("@", name) for word in words))
+        check(got == wanted, f"{words}: {got} in place of {wanted}")
+
+
+if __name__ == "__main__":
+    sys.exit(main(__doc__, crate=True))

@@ -24,7 +24,7 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import case, main, note
+from cases import case, fixture, main, note
 from entry import enter
 
 enter(crate=True)
@@ -124,6 +124,11 @@ class Cluster:
         check(not self.verdicts, f"declared failed: {self.verdicts}")
 
 
+@fixture(scope="module", autouse=True)
+def last_release():
+    BUILDS["old"] = run("tests/released/build").split()[-1]
+
+
 def roll(world, order):
     os.environ["RPCNET_CA"] = f"{world.certs}/node.crt"
     with contextlib.ExitStack() as stack:
@@ -155,5 +160,4 @@ def directors_first(world):
 
 
 if __name__ == "__main__":
-    BUILDS["old"] = run("tests/released/build").split()[-1]
     sys.exit(main(__doc__))

@@ -18,9 +18,9 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import choose, report
+from cases import case, fixture, long_case, main
 from entry import ROOT, enter
-from nodes import PATIENCE_S, World, check, run, until
+from nodes import PATIENCE_S, check, run, until
 from toolchain import Crate
 
 enter(crate=True)
@@ -76,6 +76,13 @@ class Rig:
         until(lambda: f"{line}\n" in self.log(), PATIENCE_S, lambda: f"{line} in {self.log()}", 0.01)
 
 
+@fixture(scope="module")
+def rig(shared_world):
+    yield (made := Rig(shared_world))
+    made.client.close()
+
+
+@case
 def answers_and_errors(rig):
     with rig.service():
         for params in (b"", b"x", os.urandom(3_000_000)):
@@ -91,6 +98,7 @@ def answers_and_errors(rig):
         check("health" in rig.log() and rig.client.call("same").status == OK, f"a refused name: {rig.log()}")
 
 
+@case
 def context(rig):
     with rig.service():
         answer = rig.client.call("context", timeout_ms=20_000, metadata={"token": b"a\0b"}, trace=TRACE, trace_state=b"k=v")
@@ -105,6 +113,7 @@ def context(rig):
         same(rig.client.call("sum", b"\xff\x02", metadata={"content-type": b"application/json"}).data, b"\x01\x01")
 
 
+@case
 def panics(rig):
     panicked = Answer(ERROR, "INTERNAL", b"Internal error: the handler panicked")
     with rig.service(), rig.client.stream("as_told") as bystander:
@@ -119,6 +128,7 @@ def panics(rig):
         same(bystander.rest(b"one")[0], [b"one"])
 
 
+@case
 def cancellation(rig):
     with rig.service():
         for method in ("hang", "block"):
@@ -137,6 +147,7 @@ def cancellation(rig):
         rig.await_line("finished")
 
 
+@case
 def quick_calls(rig):
     """A method that answers at once moves to the crate's own thread. It loses nothing there, and leaves when it blocks."""
     def once_quick(attempt):
@@ -175,6 +186,7 @@ def quick_calls(rig):
         same({rig.client.call("quick").data for _ in range(500)}, {b"task"})
 
 
+@case
 def streams(rig):
     with rig.service(), rig.client.stream("as_told") as goes_on, rig.client.stream("as_told") as ends, rig.client.stream("last_fails") as last:
         items, end = goes_on.rest(b"one", b"error", b"two")
@@ -183,6 +195,7 @@ def streams(rig):
         same(last.rest(), ([FAILED_ITEM, b"one"], Answer(ERROR, "INTERNAL", b"Internal error: an item")))
 
 
+@case
 def cut_uploads(rig):
     """No reader takes a cut upload for a whole one, and none waits for ever."""
     readers = ("inline", "spawned", "thread")
@@ -204,6 +217,7 @@ def cut_uploads(rig):
                 same(stream.rest(b"one", b"two")[0], [b"whole"])
 
 
+@case
 def flow_control(rig):
     """A caller that does not read is held back in the end, and then loses nothing."""
     with rig.service():
@@ -218,6 +232,7 @@ def flow_control(rig):
         rig.await_line("dropped endless")
 
 
+@case
 def draining(rig):
     with rig.service() as process:
         _, answers = rig.client.start("await_file", bytes(rig.work / "drained"))
@@ -238,26 +253,12 @@ def draining(rig):
             same(until(lambda answers=answers: answers, PATIENCE_S, "an answer")[0][0].code, "UNAVAILABLE")
 
 
-def node_away(rig):
-    program = rust_programs.application("sdk/rust/tests/service.rs")
-    done = subprocess.run([program], env={**rig.env, "RPCNET_APP_SOCKET": "/nowhere/app.sock"}, capture_output=True, text=True, check=False)
-    check(done.returncode == 1 and "/nowhere/app.sock" in done.stderr, done)
-    with rig.service():
-        rig.client.start("hang", b"hang")
-        rig.await_line("began hang")
-        rig.node.kill()
-        rig.await_line("dropped hang")
-        rig.node.launch()
-        rig.node.wait_ready()
-        rig.await_line("attached to the node again")
-        until(lambda: rig.client.call("same", timeout_ms=2000).status == OK, PATIENCE_S, "calls work again")
-
-
 def echoes(rig, program):
     with rig.serving(program, methods=("worker.echo", "worker.echo_stream")), rig.client.stream("worker.echo_stream") as stream:
         same((rig.client.call("worker.echo", b"hello").data, stream.rest(b"a", b"b")[0]), (b"hello", [b"a", b"b"]))
 
 
+@case
 def worker(rig):
     before, after = ((ROOT / "examples" / name).read_text(encoding="utf-8").splitlines() for name in ("worker.rs", "worker_app.rs"))
     marks = [line[0] for line in difflib.ndiff(before, after)]
@@ -266,6 +267,7 @@ def worker(rig):
     echoes(rig, rust_programs.application("examples/worker_app.rs"))
 
 
+@case
 def key_value(rig):
     def call(*words):
         return subprocess.run([rust_programs.kv_client(), rig.node.addr, *words], env=rig.env, capture_output=True, text=True, check=False).stdout
@@ -275,6 +277,7 @@ def key_value(rig):
              ["a=1 v1\n", "error: Conflict { expected: 7, found: 1 }\n", 'error: NotFound("b")\n', "a=1 v1\n", 'error: NotFound("b")\n'])
 
 
+@case
 def generated(rig):
     """The server that the published crate's generator writes compiles unchanged, if rpcnet-app has the name rpcnet."""
     main = rig.work / "generated.rs"
@@ -295,6 +298,23 @@ async fn main() -> Result<(), rpcnet::RpcError> { GreetingServer::new(Greeter, D
         same(rig.client.call("Greeting.greet", name).data, name)
 
 
+@case
+def node_away(rig):
+    program = rust_programs.application("sdk/rust/tests/service.rs")
+    done = subprocess.run([program], env={**rig.env, "RPCNET_APP_SOCKET": "/nowhere/app.sock"}, capture_output=True, text=True, check=False)
+    check(done.returncode == 1 and "/nowhere/app.sock" in done.stderr, done)
+    with rig.service():
+        rig.client.start("hang", b"hang")
+        rig.await_line("began hang")
+        rig.node.kill()
+        rig.await_line("dropped hang")
+        rig.node.launch()
+        rig.node.wait_ready()
+        rig.await_line("attached to the node again")
+        until(lambda: rig.client.call("same", timeout_ms=2000).status == OK, PATIENCE_S, "calls work again")
+
+
+@long_case
 def git_url(rig):
     project = rig.work / "project"
     (project / "src").mkdir(parents=True)
@@ -315,14 +335,5 @@ tokio = {{ version = "1", features = ["macros", "rt-multi-thread"] }}
     echoes(rig, program)
 
 
-def main():
-    cases = [answers_and_errors, context, panics, cancellation, quick_calls, streams, cut_uploads, flow_control, draining, worker, key_value, generated, node_away]
-    chosen = choose(cases + [git_url] * ("--long" in sys.argv), [git_url])
-    with World() as world:
-        rig = Rig(world)
-        results = [report(case.__name__, case, rig) for case in chosen]
-        rig.client.close()
-        return not all(results)
-
-
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

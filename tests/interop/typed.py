@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""usage: tests/interop/typed.py
+"""usage: tests/interop/typed.py [CASE...]
 
 The published crate's five example definitions, and the two of its cluster example. Its own generator
 makes a Rust client and server of each file, and rpcnet-gen a client and a server in C. All follow one
@@ -15,9 +15,9 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import report
-from entry import ROOT, enter
-from nodes import PATIENCE_S, World, check, run, until
+from cases import case, each, fixture, main
+from entry import ROOT
+from nodes import PATIENCE_S, check, run, until
 from toolchain import WARNINGS, Crate, cached_rustc, cc, generate, install, side_by_side
 
 HERE = ROOT / "tests/interop/typed"
@@ -92,7 +92,7 @@ class Scene:
     def __init__(self, world):
         self.world, self.work, self.cert = world, Path(world.work), f"{world.certs}/node.crt"
         self.caller, self.host, self.node = world.place(), world.place(), world.add("node")
-        self.script, self.peers, self.wanted = self.work / "script", {}, None
+        self.script, self.peers = self.work / "script", {}
         self.script.write_text("".join(f"{m}\t{json.dumps(request)}\t{kind}\t{json.dumps(answer)}\n" for m, request, kind, answer in SCRIPT), encoding="utf-8")
 
     def build(self):
@@ -122,25 +122,33 @@ class Scene:
             check(process.wait() == 0 or server == "Rust", log.read_bytes()[-1000:])
         return [line for line in log.read_text(encoding="utf-8").split("\n")[:-1] if "listening" not in line], answers.split("\n")[:-1]
 
-    def reference(self):
-        requests, answers = self.wanted = self.talk("Rust", "Rust")
-        check(len(requests) == len(answers) == len(SCRIPT), f"{len(requests)} requests and {len(answers)} answers of {len(SCRIPT)}: {[r[:80] for r in requests]}")
-        check("Stream error: DivisionByZero" in answers and "Ok(Done)" in answers, [a[:80] for a in answers])
 
-    def same(self, client, server):
-        for got, wanted in zip(self.talk(client, server), self.wanted):
-            for ours, theirs in zip([*got, "the end"], [*wanted, "the end"]):
-                check(ours == theirs, f"{ours[:300]} instead of {theirs[:300]}")
+@fixture(scope="module")
+def scene(shared_world):
+    """The seven definitions have to compile without a warning."""
+    (made := Scene(shared_world)).build()
+    return made
 
 
-def main():
-    enter(crate=True)
-    with World() as world:
-        scene = Scene(world)
-        if not (report("seven definitions compile without a warning", scene.build) and report(f"Rust calls Rust: {len(SCRIPT)} answers", scene.reference)):
-            return 1
-        return not all([report(f"{client} calls {server}: the same requests, responses and errors", scene.same, client, server)
-                        for client, server in (("Rust", "C"), ("C", "Rust"), ("C", "C"))])
+@fixture(scope="module")
+def reference(scene):
+    return scene.talk("Rust", "Rust")
 
 
-sys.exit(main())
+@case
+def rust_calls_rust(reference):
+    requests, answers = reference
+    check(len(requests) == len(answers) == len(SCRIPT), f"{len(requests)} requests and {len(answers)} answers of {len(SCRIPT)}: {[r[:80] for r in requests]}")
+    check("Stream error: DivisionByZero" in answers and "Ok(Done)" in answers, [a[:80] for a in answers])
+
+
+@case
+@each("client, server", [("Rust", "C"), ("C", "Rust"), ("C", "C")])
+def same_answers(scene, reference, client, server):
+    for got, wanted in zip(scene.talk(client, server), reference):
+        for ours, theirs in zip([*got, "the end"], [*wanted, "the end"]):
+            check(ours == theirs, f"{ours[:300]} instead of {theirs[:300]}")
+
+
+if __name__ == "__main__":
+    sys.exit(main(__doc__, crate=True))

@@ -17,14 +17,18 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import case, main, note
-from entry import enter
+from cases import case, fixture, main, note
 from nodes import BUILD, PORT, Node, check, run, until
 
 RUST = "build/interop-target/release/interop-client"
 RUST_CASES = ("echo_1", "echo_100k", "round_robin_4x1k", "echo_stream_500")
 LARGE = "".join(map(str, range(20_000)))
 BUILDS = {"new": BUILD}
+
+
+@fixture(scope="module", autouse=True)
+def last_release():
+    BUILDS["old"] = run("tests/released/build").split()[-1]
 
 
 def start(world, version, name, **sections):
@@ -99,7 +103,7 @@ def mix(director_version, worker_version):
 
     one = through_a_director if director_version else alone
     one.__name__ = f"{director_version}_director_{worker_version}_worker" if director_version else f"{worker_version}_node"
-    case(one)
+    globals()[one.__name__] = case(one)
 
 
 for version_of_director in None, "old", "new":
@@ -107,6 +111,4 @@ for version_of_director in None, "old", "new":
         mix(version_of_director, version_of_worker)
 
 if __name__ == "__main__":
-    enter(crate=True)
-    BUILDS["old"] = run("tests/released/build").split()[-1]
-    sys.exit(main(__doc__))
+    sys.exit(main(__doc__, crate=True))
