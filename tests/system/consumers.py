@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""usage: tests/system/consumers.py [--long | CASE...]
+"""usage: tests/system/consumers.py [--long] [CASE...]
 
 Users' projects outside this tree, which find the C libraries with Meson or CMake, and make and serve
 a call through rpcnetd --dev. The cases of --long compile the libraries from a git URL, so they see only
@@ -10,16 +10,18 @@ example: tests/system/consumers.py cmake_installed
 import os
 import shutil
 import sys
-import tempfile
 from pathlib import Path
 from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from dev import Machine, User, on_a_machine
-from cases import choose, report
-from entry import ROOT, enter
-from nodes import BUILD, LONG, Failed, check, run
-from toolchain import cc, generate, install
+import dev
+from dev import Machine, User
+from cases import case, long_case, main
+from entry import ROOT
+from nodes import BUILD, Failed, check, run
+from toolchain import cc, generate
+
+installed, machine = dev.installed, dev.machine  # fixtures
 
 TYPED = """
 rpcnet_generate(greeting greeting.rpc.rs)
@@ -86,6 +88,7 @@ def not_installed() -> None:
         os.environ.pop(name, None)
 
 
+@case
 def cmake_installed(machine: Machine) -> None:
     """find_package finds every library and the generator in a moved installation"""
     build = cmake(machine, f"find_package(rpcnet 0.1 EXACT REQUIRED)\nfind_package(rpcnet 0.1 REQUIRED COMPONENTS client app)\n{PLAIN.format(kind='_static')}{TYPED}")
@@ -95,6 +98,7 @@ def cmake_installed(machine: Machine) -> None:
     talk(machine, ("hello", "call"), ("server", "client localhost Ada"))
 
 
+@case
 def cmake_mistakes(machine: Machine) -> None:
     """CMake names a part that is missing, a version that is too new, and a fault of the definition"""
     for text, cause in (("find_package(rpcnet REQUIRED COMPONENTS sever)", "has no part 'sever'"),
@@ -110,6 +114,7 @@ def cmake_mistakes(machine: Machine) -> None:
             raise Failed(f"{text} is accepted")
 
 
+@case
 def uninstalled(machine: Machine) -> None:
     """pkg-config finds the headers and each library in a build that is not installed"""
     made, examples = generate(ROOT / "examples/greeting.rpc.rs", machine.work), ROOT / "examples"
@@ -125,6 +130,7 @@ def uninstalled(machine: Machine) -> None:
     run(machine.work / "rpcnet-testing")
 
 
+@long_case
 def meson_wrap(machine: Machine) -> None:
     """dependency() builds the libraries from a wrap, which gets the source of ngtcp2 by itself"""
     not_installed()
@@ -135,6 +141,7 @@ def meson_wrap(machine: Machine) -> None:
     talk(machine, ("hello", "call"), ("hello", "static_call"))
 
 
+@long_case
 def cmake_fetched(machine: Machine) -> None:
     """FetchContent builds the libraries and the generator"""
     not_installed()
@@ -145,15 +152,5 @@ def cmake_fetched(machine: Machine) -> None:
     talk(machine, ("hello", "call"), ("server", "client localhost Ada"))
 
 
-def main() -> int:
-    enter(stage="--interop")
-    usual, long = [cmake_installed, cmake_mistakes, uninstalled], [meson_wrap, cmake_fetched]
-    chosen = choose(long if LONG else usual, usual + long)
-    with tempfile.TemporaryDirectory(dir="/tmp") as work:  # other users may be unable to read the tree
-        os.chmod(work, 0o755)
-        os.umask(0o022)
-        install(work)
-        return not all([report(str(case.__doc__), on_a_machine, case) for case in chosen])
-
-
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(__doc__, stage="--interop"))

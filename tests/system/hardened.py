@@ -1,28 +1,28 @@
 #!/usr/bin/env python3
-"""usage: tests/system/hardened.py [--long | CASE... | --files PATH...]
+"""usage: tests/system/hardened.py [--long] [CASE...] | --files PATH...
 
 Our programs and libraries are hardened, and inject no faults. readelf reads the programs and libraries. It cannot
 tell which part of a program has a stack protector, so the compiler's command lines are read too.
 RPCNET_BUILD has to be a build that is shipped, as build/release is.
 
-  --long    compile the whole node at -O2, and the crate rpcnet-app
+  --long    also compile the whole node at -O2, and the crate rpcnet-app
   --files   only read the programs and libraries in these files and directories
 
 example: tests/system/hardened.py installed
 """
 import json
+import os
 import platform
 import re
 import shlex
 import shutil
 import sys
-import tempfile
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import choose, report
-from entry import ROOT, enter
-from nodes import BUILD, LONG, check, run
+from cases import case, long_case, main, report
+from entry import ROOT
+from nodes import BUILD, check, run
 
 FLAGS = {"-fstack-protector-strong", "-fstack-clash-protection", "-D_FORTIFY_SOURCE=3",
          "-fcf-protection" if platform.machine() == "x86_64" else "-mbranch-protection=standard"}
@@ -77,6 +77,7 @@ def read_commands(build):
     return [one["file"] for one in commands]
 
 
+@case
 def installed(work):
     """each installed program and library is hardened, and injects no faults"""
     run("meson", "install", "-C", BUILD, "--no-rebuild", "--quiet", "--destdir", work)
@@ -85,6 +86,7 @@ def installed(work):
     read_commands(BUILD)
 
 
+@case
 def node_alone(work):
     """a node at -O2 would be compiled in the same way, and without the tests and the generator it needs no cmocka and no Rust"""
     run("meson", "setup", work, *NODE_ALONE)
@@ -93,6 +95,7 @@ def node_alone(work):
     check(not needs, f"the build uses {set(needs)}")
 
 
+@case
 def subproject(work):
     """as a Meson subproject, the libraries and ngtcp2 would be compiled in the same way"""
     (work / "subprojects").mkdir()
@@ -102,6 +105,7 @@ def subproject(work):
     read_commands(work / "build")
 
 
+@case
 def library_at_o2(work):
     """librpcnet-app at -O2 is hardened, and injects faults only on request"""
     for name, option, faults in ("shipped", "false", set()), ("tested", "true", {"fault injection"}):
@@ -112,6 +116,7 @@ def library_at_o2(work):
         check(faults_of(library) == faults, f"with -Dfault_injection={option} it has {faults_of(library)}")
 
 
+@case
 def sees_each_fault(work):
     """readelf shows each kind of hardening that a program lacks"""
     (work / "a.c").write_text('#include <stdio.h>\nint main(int n, char **v) { char b[9]; snprintf(b, 9, "%d%s", n, *v); return puts(b); }\n', encoding="utf-8")
@@ -122,6 +127,7 @@ def sees_each_fault(work):
         check(faults_of(work / "a") == {fault} - {None}, f"with {flag} it has {faults_of(work / 'a')}")
 
 
+@long_case
 def node_at_o2(work):
     """each program and library of a node at -O2 is hardened, and injects no faults"""
     run("meson", "setup", work / "build", *NODE_ALONE)
@@ -129,6 +135,7 @@ def node_at_o2(work):
     check("rpcnet-call" in read_files(work / "root"), "rpcnet-call is not installed")
 
 
+@long_case
 def crate(work):
     """the C library in the crate rpcnet-app is hardened"""
     shutil.copytree(ROOT / "sdk/rust", work / "sdk/rust", ignore=shutil.ignore_patterns("target"))  # cargo writes a lock file there
@@ -138,17 +145,8 @@ def crate(work):
     read_files(*work.glob("target/release/build/*/out/librpcnet-app.a"))
 
 
-def in_a_directory(case):
-    with tempfile.TemporaryDirectory() as work:
-        case(Path(work))
-
-
-def main():
+if __name__ == "__main__":
     if sys.argv[1:2] == ["--files"]:
-        return not report("the programs and libraries are hardened, and inject no faults", read_files, *sys.argv[2:])
-    enter()
-    usual, long = [sees_each_fault, installed, node_alone, subproject, library_at_o2], [node_at_o2, crate]
-    return not all([report(case.__doc__, in_a_directory, case) for case in choose(long if LONG else usual, usual + long)])
-
-
-sys.exit(main())
+        os.environ.pop("RPCNET_CASES", None)  # these are the cases of the program that calls this one
+        sys.exit(not report("the programs and libraries are hardened, and inject no faults", read_files, *sys.argv[2:]))
+    sys.exit(main(__doc__))

@@ -3,7 +3,7 @@
 
 Changes every key of lib/schema/config.def that can change while a node runs, with `rpcnetctl
 reload`. Meanwhile clients make calls, to the node itself and through it to a worker: no call fails,
-and no connection is closed. Each change is reported by its name.
+and no connection is closed. The case of a key is reloads[KEY].
 
 Each key has a probe in tests/system/reload, which looks for the effect of the new value from outside
 the node. The probe must see the effect after the change, and must not see it before. A key without
@@ -22,15 +22,14 @@ import copy
 import logging
 import re
 import sys
-import time
 from pathlib import Path
 
 sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("harness", "interop")]
 from entry import enter  # noqa: E402
 
 enter()
-from cases import note, report, verdict  # noqa: E402
-from nodes import LONG, World, check  # noqa: E402
+from cases import case, each, fixture, main, note  # noqa: E402
+from nodes import LONG, check  # noqa: E402
 
 from reload import apps, cluster, director, node, quic, rpc, tls, tracing  # noqa: E402, F401
 from reload.scene import Look, Scene  # noqa: E402
@@ -100,49 +99,40 @@ async def with_a_new_node(scene, key, probe, looks, changes=True):
             check(not await look.sees(probe), "the effect is seen without the change")
 
 
-async def try_key(scene, key):
-    """Returns whether the effect was looked for."""
+@fixture(scope="module")
+def scene(shared_world, loop):
+    """Its clients keep their connections through all cases, so their faults are reported after the last one."""
+    logging.getLogger("quic").setLevel(logging.ERROR)  # some handshakes are meant to fail
+    made = Scene(shared_world, LONG)
+    try:
+        loop.run(made.start())
+        yield made
+        left = loop.run(reload(made.director))
+    finally:
+        own, forwarded = [loop.run(client.end()) for client in made.clients]
+    note(f"{own.calls} calls to the director, {forwarded.calls} calls through it")
+    check(not (left or own.faults or forwarded.faults), f"after this key and those before it, the changes that are left: {sorted(left)}; "
+          f"faults of the calls to the director: {own.faults}; faults of the forwarded calls: {forwarded.faults}")
+
+
+@case
+def each_probe_has_a_key():
+    unknown = sorted(set(PROBES) - set(keys()))
+    check(not unknown, f"not in config.def, or only for the start: {' '.join(unknown)}")
+
+
+@case
+@each("key", keys())
+async def reloads(scene, key):
     check(key in PROBES, "it has no probe in tests/system/reload")
     probe = PROBES[key]
     looks = scene.long or not probe.slow
-    if not probe.alone:
-        await with_the_director(scene, key, probe, looks)
-        return looks
-    if scene.long:
+    if probe.alone and scene.long:
         await with_a_new_node(scene, key, probe, looks, changes=False)
-    await with_a_new_node(scene, key, probe, looks)
-    return looks
-
-
-def passes(scene, runner, key):
-    begun = time.monotonic()
-    return report(key, runner.run, try_key(scene, key), more=lambda looked: f"{' and its effect' if looked else ''} ({time.monotonic() - begun:.1f} s)")
-
-
-def all_pass(scene, runner, wanted):
-    try:
-        runner.run(scene.start())
-        passed = [passes(scene, runner, key) for key in wanted]
-        left = runner.run(reload(scene.director))
-    finally:
-        own, forwarded = [runner.run(client.end()) for client in scene.clients]
-    passed += [verdict("nothing is left of the changes", sorted(left)),
-               verdict("no call to the director failed, and its connection stayed", own.faults),
-               verdict("no forwarded call failed, and its connection stayed", forwarded.faults)]
-    note(f"{own.calls} calls to the director, {forwarded.calls} calls through it")
-    return all(passed)
-
-
-def main():
-    wanted = [word for word in sys.argv[1:] if word != "--long"]
-    if unknown := sorted({*wanted, *PROBES} - set(keys())):
-        return not verdict("keys", f"not in config.def, or only for the start: {' '.join(unknown)}")
-    logging.getLogger("quic").setLevel(logging.ERROR)  # some handshakes are meant to fail
-    with World() as world, asyncio.Runner() as runner:
-        if not (passed := all_pass(Scene(world, LONG), runner, wanted or keys())):
-            print("\n".join(world.logs()))
-    return not passed
+    await (with_a_new_node if probe.alone else with_the_director)(scene, key, probe, looks)
+    return "and its effect" if looks else None
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.argv[1:] = [f"reloads[{word}]" if word in keys() else word for word in sys.argv[1:]]
+    sys.exit(main(__doc__))
