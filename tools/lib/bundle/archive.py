@@ -90,6 +90,7 @@ def lay_out(build: Build, top: Path) -> list[Path]:
     return taken
 
 
-def pack(top: Path, out: Path) -> None:
+def pack(top: Path, out: Path, gzip_level: int) -> None:
     # An upgrade takes only programs of root, or of the running programs' owner.
-    run("tar", "--owner=0", "--group=0", "--mode=u+w,go=rX", "--sort=name", "-C", top.parent, "-czf", out / f"{top.name}.tar.gz", top.name)
+    run("tar", "--owner=0", "--group=0", "--mode=u+w,go=rX", "--sort=name", "-I", f"gzip -{gzip_level}", "-C", top.parent,
+        "-cf", out / f"{top.name}.tar.gz", top.name)

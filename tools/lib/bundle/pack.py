@@ -17,7 +17,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path)
     parser.add_argument("out", type=Path, help="a directory, which is replaced")
-    parser.add_argument("--only-package", action="store_true", help="make only the wheel rpcnet")
+    only = parser.add_mutually_exclusive_group()
+    only.add_argument("--only-package", action="store_true", help="make only the wheel rpcnet")
+    only.add_argument("--lean", action="store_true", help="make only the archive, and compress it less")
     args = parser.parse_args()
     os.umask(0o022)
     os.environ["LC_ALL"] = "C"  # for the output of binutils
@@ -32,7 +34,9 @@ def main() -> None:
         if not args.only_package:
             top = Path(work, f"rpcnet-{build.version}-linux-{platform.machine()}")
             taken = archive.lay_out(build, top)
-            archive.pack(top, args.out)
+            archive.pack(top, args.out, 1 if args.lean else 6)
+            if args.lean:
+                return
             wheels.of_programs(build, top, taken, args.out)
         wheels.of_package(build, args.out)
 
