@@ -1,10 +1,6 @@
 # Each target is a fuzz_<name>.c with LLVMFuzzerTestOneInput and a directory corpus/<name>. The
-# ordinary run replays the corpus with small changes. A build with clang also has fuzzers:
-#   ninja -C build/clang tests/fuzz/fuzz_config &&
-#     build/clang/tests/fuzz/fuzz_config tests/fuzz/corpus/config
-# To let the coverage of our libraries and ngtcp2 guide the fuzzer, not only that of the target:
-#   CC=clang meson setup build/fuzz -Db_sanitize=address,undefined -Db_lundef=false \
-#     -Dc_args=-fsanitize=fuzzer-no-link
+# ordinary run replays the corpus with small changes. tools/fuzz searches for new inputs, in a build
+# whose libraries are instrumented. Only such a build has the fuzzers.
 # tests/fuzz/seeded_bugs shows that the fuzzers find known bugs.
 fuzz_keys_dep = declare_dependency(dependencies: [control_keys_dep, secret_file_dep, pem_files_dep])
 fuzz_control_dep = declare_dependency(dependencies: [control_dep, pem_files_dep])
@@ -72,9 +68,9 @@ foreach name, dep : fuzz_targets
   test('fuzz_' + name,
     executable('replay_' + name, 'replay.c', 'fuzz_@0@.c'.format(name), fuzz_more.get(name, []), include_directories: fuzz_inc, dependencies: [dep, util_dep]),
     args: [meson.current_source_dir() / 'corpus' / name, '1', name in fuzz_slow ? '5' : '1'], suite: 'fuzz', timeout: 120)
-  if cc.get_id() == 'clang'
+  if '-fsanitize=fuzzer-no-link' in get_option('c_args')
     executable('fuzz_' + name, 'fuzz_@0@.c'.format(name), fuzz_more.get(name, []), include_directories: fuzz_inc, dependencies: [dep, util_dep],
-      c_args: '-fsanitize=fuzzer', link_args: '-fsanitize=fuzzer', build_by_default: false)
+      link_args: '-fsanitize=fuzzer', build_by_default: false)
   endif
 endforeach
 
