@@ -1,11 +1,12 @@
 """The service and the client of tests/system/mixed_versions.py. They use only what the package of 92b97d6 has.
 
 usage: jobs.py serve
-       jobs.py call NAME SERVER CA plain|cluster"""
+       jobs.py call NAME SERVER CA plain|cluster|grpc    grpc: SERVER is a gateway without TLS"""
+import importlib
 import os
 import sys
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import rpcnet
@@ -31,15 +32,24 @@ def serve() -> None:
     service.run()
 
 
-def call(name: str, server: str, ca: str, kind: str) -> None:
+def call_all(name: str, unary: Callable[[bytes], bytes], stream: Callable[[bytes], Iterable[bytes]]) -> None:
     def one(index: int) -> None:
         request = f"{name}-{index} ".encode() + os.urandom(SIZES[index // 2 % len(SIZES)])
-        answers = [client.call("job", request, timeout=60)] if index % 2 else list(client.stream("jobs", request, timeout=60))
-        if answers != [request]:
+        if ([unary(request)] if index % 2 else list(stream(request))) != [request]:
             sys.exit(f"call {index} got another answer")
 
-    with rpcnet.Client(server, ca=ca, server_name="localhost", cluster=kind == "cluster") as client, ThreadPoolExecutor(8) as pool:
+    with ThreadPoolExecutor(8) as pool:
         print(len(list(pool.map(one, range(CALLS)))))
+
+
+def call(name: str, server: str, ca: str, kind: str) -> None:
+    if kind == "grpc":
+        with importlib.import_module("grpc").insecure_channel(server, [("grpc.enable_http_proxy", 0)]) as channel:
+            call_all(name, lambda request: channel.unary_unary("/job")(request, timeout=60),
+                     lambda request: channel.stream_stream("/jobs")(iter([request]), timeout=60))
+    else:
+        with rpcnet.Client(server, ca=ca, server_name="localhost", cluster=kind == "cluster") as client:
+            call_all(name, lambda request: client.call("job", request, timeout=60), lambda request: client.stream("jobs", request, timeout=60))
 
 
 if sys.argv[1] == "serve":
