@@ -7,13 +7,10 @@ and in SERVED or CALLING here.
 
 example: tests/system/behaviours.py --services python --callers c,shell 'cut_*'
 """
-import argparse
-import contextlib
 import dataclasses
-import fnmatch
 import random
 import sys
-from collections.abc import Callable
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -21,8 +18,7 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE / "scripted"), str(HERE.parent / "harness")]
 import rules  # noqa: E402
 from journal import PATIENT_MS, Order, item  # noqa: E402
-from cases import report  # noqa: E402
-from entry import enter  # noqa: E402
+from cases import case, command_line, fixture, main, note  # noqa: E402
 from nodes import Node, World, check, until  # noqa: E402
 from stage import CALLERS, PATIENCE_S, SERVICES, Program, Stage  # noqa: E402
 
@@ -32,7 +28,11 @@ PLACES = 100
 HOUR_MS = 3_600_000
 EVERY_BYTE = bytes(range(256))
 FAILED_TEXT = b"Error processing request"
-ROWS = []
+
+PARSER = command_line(__doc__)
+PARSER.add_argument("--services", type=lambda text: text.split(","), default=SERVED, metavar="NAME,NAME", help=f"of {', '.join(SERVICES)}; default: {SERVED}")
+PARSER.add_argument("--callers", type=lambda text: text.split(","), default=CALLING, metavar="NAME,NAME", help=f"of {', '.join(CALLERS)}; default: {CALLING}")
+OPTIONS = PARSER.parse_intermixed_args()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -47,13 +47,8 @@ class Table:
 
     def __init__(self, stage: Stage, services: list[str], callers: list[str]) -> None:
         self.stage, self.history, self.rng = stage, stage.history, random.Random(1)
-        self.director = stage.node("director", "director", [], director={"enabled": True, "routes": [{"method": f"{name}.*", "timeout": "1h"} for name in services]})
-        self.worker = stage.node("worker", "worker", [self.director], lcores={"count": 2})
-        self.worker.configure(rpc={"examples": False})
-        self.director.configure(director={"connect_timeout": "1m", "silence_timeout": "30s"})
-        for node in self.director, self.worker:  # on a busy machine, they must not take each other for dead
-            node.configure(cluster={"gossip_interval": "20s", "probe_timeout": "20s"}, node={"drain_timeout": "1h"})
-            node.start()
+        self.director, self.worker = stage.add_director("director"), stage.add_worker(name="worker", lcores={"count": 2}, rpc={"examples": False})
+        stage.start()
         place = stage.world.place()
         programs = [stage.caller(f"{style}-to-{node.name}", style, place, [node], node.name, "ada") for style in callers for node in (self.worker, self.director)]
         self.cells = [Cell(service, caller, streams) for service in services for caller in programs for streams in (False, True)]
@@ -63,7 +58,7 @@ class Table:
 
     def serve(self) -> None:
         """Starts each service anew."""
-        self.services = {style: self.stage.serve(style, self.worker, style, PLACES) for style in self.services}
+        self.services = {style: self.stage.service(style, self.worker, style, PLACES) for style in self.services}
         for service in self.services.values():
             self.stage.attached(service)
         self.reach()
@@ -130,23 +125,27 @@ class Table:
             cells, timeout_ms = [cell for cell, order in zip(cells, orders, strict=True) if not self.history.runs[order.id]], 2 * timeout_ms
 
 
-def row(function: Callable[[Table], None]) -> None:
-    ROWS.append(function)
+@fixture(scope="module")
+def table(shared_world: World) -> Iterator[Table]:
+    with Stage(shared_world, ["ada"], [{"method": f"{name}.*", "timeout": "1h"} for name in OPTIONS.services]) as stage:
+        made = Table(stage, OPTIONS.services, OPTIONS.callers)
+        note(f"{len(made.cells)} cells")
+        yield made
 
 
-@row
+@case
 def whole(table: Table) -> None:
     """any bytes arrive as they were sent, item by item"""
     table.expect(table.call([EVERY_BYTE, b"\xff\xff\xff\xff", *range(1, 40), 1200], work_ms=5), "OK", "answered")
 
 
-@row
+@case
 def whole_error_text(table: Table) -> None:
     """a good item may have the text of a failed one, also as the last"""
     table.expect(table.call([FAILED_TEXT, 10, FAILED_TEXT]) + table.call([FAILED_TEXT], table.streams), "OK", "answered")
 
 
-@row
+@case
 def empty_items(table: Table) -> None:
     """an item may have no bytes, wherever it stands, and many of them obey flow control"""
     for items in [b""], [b"", 10, b"", b"", 70_000, b""], [b""] * 1500:
@@ -155,25 +154,25 @@ def empty_items(table: Table) -> None:
     table.expect(table.call([10, b""], table.streams, then="fail"), "ABORTED", "failed")
 
 
-@row
+@case
 def empty(table: Table) -> None:
     """a request and a result may have no bytes, and a stream no items"""
     table.expect(table.call([b""], [cell for cell in table.cells if not cell.streams]) + table.call([], table.streams), "OK", "answered")
 
 
-@row
+@case
 def large(table: Table) -> None:
     """requests, results and items may be larger than any window or ring"""
     table.expect(table.call([1_500_000, 1, 70_000]), "OK", "answered")
 
 
-@row
+@case
 def cut_by_an_error(table: Table) -> None:
     """the caller gets the items before a handler's error, and then its code and text"""
     table.expect(table.call([10, 70_000, 10], then="fail"), "ABORTED", "failed")
 
 
-@row
+@case
 def cut_by_a_crash(table: Table) -> None:
     """the calls of a service that dies fail, and may have run"""
     orders = table.under_way(then="wait") + table.under_way(table.streams, holds=True)
@@ -183,13 +182,13 @@ def cut_by_a_crash(table: Table) -> None:
     table.expect(orders, "UNAVAILABLE", "")
 
 
-@row
+@case
 def cut_upload(table: Table) -> None:
     """a handler never takes a cancelled upload for a whole one"""
     table.expect_cancelled(table.under_way(table.streams, holds=True, cancels=True, timeout_ms=HOUR_MS))
 
 
-@row
+@case
 def cancelled(table: Table) -> None:
     """a handler learns that its caller has given up, while other calls go on"""
     orders = table.under_way(then="wait", cancels=True, timeout_ms=HOUR_MS)
@@ -197,19 +196,19 @@ def cancelled(table: Table) -> None:
     table.expect_cancelled(orders)
 
 
-@row
+@case
 def late(table: Table) -> None:
     """a deadline ends the call at both ends, and what the handler then returns is no result"""
     table.expect_late(table.cells, then="wait")
 
 
-@row
+@case
 def late_upload(table: Table) -> None:
     """a handler never takes an expired upload for a whole one"""
     table.expect_late([cell for cell in table.streams if CALLERS[cell.caller.style].stream_deadlines], holds=True)
 
 
-@row
+@case
 def refused(table: Table) -> None:
     """a call of an unknown or a forbidden method has its code, and is known not to have run"""
     table.expect(table.call([10], method="{service}.{kind}.unknown"), "UNIMPLEMENTED", None, "no")
@@ -220,7 +219,7 @@ def refused(table: Table) -> None:
         table.reload(table.worker, rpc={"access": []})
 
 
-@row
+@case
 def drained_service(table: Table) -> None:
     """after SIGTERM a service finishes its calls, leaves new ones to its successor, and ends with status 0"""
     begun, old = table.under_way(then="wait"), list(table.services.values())
@@ -238,7 +237,7 @@ def drained_service(table: Table) -> None:
         check((status, said) == (0, ""), f"{service.name} has ended with {status}: {said}")
 
 
-@row
+@case
 def drained_nodes(table: Table) -> None:
     """a node that drains finishes its calls, and begins no new one"""
     for node in table.director, table.worker:
@@ -256,26 +255,7 @@ def drained_nodes(table: Table) -> None:
     table.reach()
 
 
-def passes(one: Callable[[Table], None], table: Table) -> bool:
-    return report(one.__name__, one, table, more=f": {one.__doc__}", logs=lambda: [f"the journals and logs are in {table.stage.keep(one.__name__)}"])
-
-
-def main() -> bool:
-    rows = "\n".join(f"  {one.__name__:18}{one.__doc__}" for one in ROWS)
-    parser = argparse.ArgumentParser(description=__doc__, epilog=f"rows:\n{rows}", formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--services", default=SERVED, metavar="NAME,NAME", help=f"of {', '.join(SERVICES)}; default: {SERVED}")
-    parser.add_argument("--callers", default=CALLING, metavar="NAME,NAME", help=f"of {', '.join(CALLERS)}; default: {CALLING}")
-    parser.add_argument("row", nargs="*", default=["*"])
-    options = parser.parse_args()
-    services, callers = options.services.split(","), options.callers.split(",")
-    chosen = [one for one in ROWS if any(fnmatch.fnmatch(one.__name__, pattern) for pattern in options.row)]
-    if not chosen or not set(services) <= set(SERVICES) or not set(callers) <= set(CALLERS):
-        parser.error("there is no such row, service or caller")
-    enter(crate="rust" in services)
-    with World() as world, contextlib.closing(Stage(world, ["ada"])) as stage:
-        table = Table(stage, services, callers)
-        print(f"# {len(table.cells)} cells", flush=True)
-        return not all([passes(one, table) for one in chosen])
-
-
-sys.exit(main())
+if __name__ == "__main__":
+    if not set(OPTIONS.services) <= set(SERVICES) or not set(OPTIONS.callers) <= set(CALLERS):
+        PARSER.error("there is no such service or caller")
+    sys.exit(main(PARSER, crate="rust" in OPTIONS.services))

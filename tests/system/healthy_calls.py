@@ -1,34 +1,34 @@
 #!/usr/bin/env python3
-"""usage: tests/system/healthy_calls.py [--seed N] [--seeds N] [--seconds N] [--jobs N] [--logs]
-
-The test for the harmless caller, with real processes and default settings. A seed draws a cluster, well-behaved callers,
+"""The test for the harmless caller, with real processes and default settings. A seed draws a cluster, well-behaved callers,
 routine events and one bad neighbour. tests/sim/harmless_plan prints that plan, and marks the calls that have time to spare
 in its reference queue. Each of those must succeed, and only idempotent calls may run twice.
 
 example: tests/system/healthy_calls.py --seed 1 --seeds 20 --jobs 3
 """
-import argparse
 import collections
-import functools
-import multiprocessing
 import os
 import re
 import signal
 import sys
 import time
-from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "healthy")]
-from cases import report  # noqa: E402
+from cases import case, command_line, main  # noqa: E402
 from drawn import calls_of, read_plan  # noqa: E402
-from entry import enter  # noqa: E402
 from fleet import Fleet  # noqa: E402
-from nodes import PATIENCE_S, World, check, run, until  # noqa: E402
+from nodes import PATIENCE_S, check, run, until  # noqa: E402
 from python_site import use_package  # noqa: E402
 
 SLACK = 10  # times that of the simulation
+
+PARSER = command_line(__doc__)
+PARSER.add_argument("--seed", type=int, default=1, metavar="N", help="its case is seed_N")
+PARSER.add_argument("--seeds", type=int, default=1, metavar="N", help="run this many, from --seed on")
+PARSER.add_argument("--seconds", type=int, default=10, metavar="N", help="the length of each plan")
+OPTIONS = PARSER.parse_intermixed_args()
 
 
 class Trial(Fleet):
@@ -135,23 +135,11 @@ def play(world, seed, seconds):
         for event in events:
             event.result()
         kinds = ", ".join(event.kind for event in trial.plan["event"])
-        return f": {len(judged)} calls in {time.monotonic() - trial.began:.0f} s, with {kinds or 'no event'}"
+        return f"{len(judged)} calls in {time.monotonic() - trial.began:.0f} s, with {kinds or 'no event'}"
 
 
-def passes(options, seed):
-    with World() as world:
-        return report(f"seed {seed}", play, world, seed, options.seconds, more=str, logs=world.logs if options.logs else list)
+for drawn in range(OPTIONS.seed, OPTIONS.seed + OPTIONS.seeds):
+    globals()[f"seed_{drawn}"] = case(lambda world, seed=drawn: play(world, seed, OPTIONS.seconds))
 
-
-def main():
-    enter()
-    parser = argparse.ArgumentParser()
-    for name, default in ("--seed", 1), ("--seeds", 1), ("--seconds", 10), ("--jobs", 1):
-        parser.add_argument(name, type=int, default=default)
-    parser.add_argument("--logs", action="store_true")
-    options = parser.parse_args()
-    with ProcessPoolExecutor(options.jobs, multiprocessing.get_context("fork")) as pool:
-        return not all(list(pool.map(functools.partial(passes, options), range(options.seed, options.seed + options.seeds))))
-
-
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main(PARSER))

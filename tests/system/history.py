@@ -6,7 +6,6 @@ A seed fixes the disturbances and the calls, but not how they interleave.
 
 example: tests/system/history.py --seed 7 --storms 2 --kinds drain,redeploy
 """
-import argparse
 import contextlib
 import itertools
 import random
@@ -23,11 +22,10 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE / "history"), str(HERE / "scripted"), str(HERE.parent / "harness")]
 import checker  # noqa: E402
 import load  # noqa: E402
-from cluster import Cluster  # noqa: E402
+from cluster import ROUTES, Cluster  # noqa: E402
 from disturbances import KINDS, Disturbance, schedule, spared  # noqa: E402
 from journal import History  # noqa: E402
-from cases import verdict  # noqa: E402
-from entry import enter  # noqa: E402
+from cases import case, command_line, main, verdict  # noqa: E402
 from nodes import Failed, World, check  # noqa: E402
 from python_site import Program  # noqa: E402
 from stage import PATIENCE_S, Stage  # noqa: E402
@@ -35,6 +33,17 @@ from stage import PATIENCE_S, Stage  # noqa: E402
 USUAL = "kill,kill_service,pause,drain,reload,upgrade,overload,partition"
 STALL_S = 0.5  # well below the second of silence after which a client leaves its director
 MORTAL = "director1", "worker2", "service@worker2"  # with --minutes, all other processes live through the run
+
+PARSER = command_line(__doc__)
+PARSER.add_argument("--seed", type=int, default=1, metavar="N", help="its case is seed_N")
+PARSER.add_argument("--seeds", type=int, default=1, metavar="N", help="run this many, from --seed on")
+PARSER.add_argument("--storms", type=int, metavar="N", help="for each seed; default: enough for each kind of disturbance")
+PARSER.add_argument("--kinds", type=lambda text: list(KINDS) if text == "all" else text.split(","), default=USUAL, metavar="KIND,KIND",
+                    help=f"all, or some of {', '.join(KINDS)}; default: {USUAL}")
+PARSER.add_argument("--minutes", type=float, metavar="N", help="go on for this long, with updates of keys, and check that memory and descriptors level off")
+PARSER.add_argument("--keep", action="store_true", help="keep the journals of a run that passes too")
+PARSER.add_argument("--judge", type=Path, metavar="DIRECTORY", help="run nothing, but judge these journals again")
+OPTIONS = PARSER.parse_intermixed_args()
 
 
 class Run:
@@ -84,16 +93,16 @@ class Run:
         self.recover()
 
 
-def storms(run: Run, options: argparse.Namespace) -> None:
-    for storm in itertools.islice(schedule(run.seed, options.kinds), options.storms or (len(options.kinds) + 1) // 2):
+def storms(run: Run) -> None:
+    for storm in itertools.islice(schedule(run.seed, OPTIONS.kinds), OPTIONS.storms or (len(OPTIONS.kinds) + 1) // 2):
         print(f"# {' and '.join(map(str, storm))}", flush=True)
         run.weather(storm)
 
 
-def soak(run: Run, options: argparse.Namespace) -> None:
-    world, nodes, end = run.stage.world, [node.addr for node in run.cluster.nodes.values()], time.monotonic() + 60 * options.minutes
+def soak(run: Run) -> None:
+    world, nodes, end = run.stage.world, [node.addr for node in run.cluster.nodes.values()], time.monotonic() + 60 * OPTIONS.minutes
     with Program(f"{world.work}/keys.log", *world.place().enter, sys.executable, "-B", HERE / "history/keys.py", f"{world.certs}/node.crt", *nodes) as keys:
-        for count, storm in enumerate(schedule(run.seed, options.kinds, MORTAL), 1):
+        for count, storm in enumerate(schedule(run.seed, OPTIONS.kinds, MORTAL), 1):
             run.weather(storm)
             run.cluster.note_use(count)
             if count >= checker.LEAST_SAMPLES and time.monotonic() > end:
@@ -105,7 +114,7 @@ def soak(run: Run, options: argparse.Namespace) -> None:
         print(f"# {process:28}", *(f"{max(part):8}" for part in kib + descriptors))
 
 
-def passes(name: str, history: History, trouble: str = "") -> bool:
+def broken_rules(history: History) -> str:
     found = {}
     for rule, seen in checker.violations(history):
         found.setdefault(rule, []).append(seen)
@@ -113,41 +122,31 @@ def passes(name: str, history: History, trouble: str = "") -> bool:
         print("".join(f"# {rule} ({len(all_seen)} times): {seen:.700}\n" for seen in all_seen[:3]), end="")
     periods, codes = history.facts["period"], Counter(map(history.code, history.orders.values()))
     print(f"# {len(history.orders):,} calls in {len(periods)} periods, of which {sum(period['stalled'] for period in periods)} stalled: {dict(codes.most_common())}")
-    return verdict(name, trouble or ", ".join(found))
+    return ", ".join(found)
 
 
-def seed_passes(seed: int, options: argparse.Namespace) -> bool:
-    with World() as world, contextlib.closing(Stage(world, ["ada", "bob", "eve"])) as stage:
+def play(world: World, seed: int) -> None:
+    with Stage(world, ["ada", "bob", "eve"], ROUTES, patient=False) as stage:
         trouble = ""
         try:
             run = Run(stage, seed)
             run.recover()
-            (soak if options.minutes else storms)(run, options)
+            (soak if OPTIONS.minutes else storms)(run)
         except (Failed, subprocess.TimeoutExpired) as why:
             trouble = str(why)
-        if not (passed := passes(f"seed_{seed}", stage.look(), trouble)) or options.keep:
+        broken = broken_rules(stage.look())
+        if trouble or broken or OPTIONS.keep:
             print(f"# the journals and logs are in {stage.keep(f'seed_{seed}')}")
-        return passed
+        check(not trouble and not broken, trouble or broken)
 
 
-def main() -> bool:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seed", type=int, default=1, metavar="N")
-    parser.add_argument("--seeds", type=int, default=1, metavar="N", help="run this many, from --seed on")
-    parser.add_argument("--storms", type=int, metavar="N", help="for each seed; default: enough for each kind of disturbance")
-    parser.add_argument("--kinds", type=lambda text: list(KINDS) if text == "all" else text.split(","), default=USUAL, metavar="KIND,KIND",
-                        help=f"all, or some of {', '.join(KINDS)}; default: {USUAL}")
-    parser.add_argument("--minutes", type=float, metavar="N", help="go on for this long, with updates of keys, and check that memory and descriptors level off")
-    parser.add_argument("--keep", action="store_true", help="keep the journals of a run that passes too")
-    parser.add_argument("--judge", type=Path, metavar="DIRECTORY", help="run nothing, but judge these journals again")
-    options = parser.parse_args()
-    if not set(options.kinds) <= set(KINDS):
-        parser.error(f"the kinds are {', '.join(KINDS)}")
-    if options.judge:
-        journals = {path.stem: path.read_text(encoding="utf-8", errors="replace") for path in options.judge.glob("*.journal")}
-        return not passes(options.judge.name, History(**journals), "" if journals else "it has no journals")
-    enter()
-    return not all([seed_passes(seed, options) for seed in range(options.seed, options.seed + options.seeds)])
+for number in range(OPTIONS.seed, OPTIONS.seed + OPTIONS.seeds):
+    globals()[f"seed_{number}"] = case(lambda world, seed=number: play(world, seed))
 
-
-sys.exit(main())
+if __name__ == "__main__":
+    if not set(OPTIONS.kinds) <= set(KINDS):
+        PARSER.error(f"the kinds are {', '.join(KINDS)}")
+    if OPTIONS.judge:
+        journals = {path.stem: path.read_text(encoding="utf-8", errors="replace") for path in OPTIONS.judge.glob("*.journal")}
+        sys.exit(not verdict(OPTIONS.judge.name, broken_rules(History(**journals)) if journals else "it has no journals"))
+    sys.exit(main(PARSER))

@@ -14,16 +14,15 @@ import importlib
 import json
 import os
 import sys
-import tempfile
 import zlib
 from collections import Counter
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import choose, report
-from entry import enter
+from cases import case, each, fixture, main, note
+from evidence import work_directory
 from nodes import BUILD, LONG, PATIENCE_S, check, run
 from python_site import Program, be_alone, dev_node, use_package
 
@@ -57,42 +56,26 @@ async def locked(pieces):
 
 service.run()
 """
-Case = Callable[[Any], Awaitable[bool]]
+WAYS = {f"{clients}_clients_{way}": (port, clients, 100 if LONG else 12)
+        for way, port in ([("direct", WORKER)] if LONG else []) + [("forwarded", DIRECTOR)] for clients in ((1, 100) if LONG else (12,))}
 
 
-async def requests(client: Any) -> bool:
-    return await client.call("checksum", DATA) == CHECKSUM
-
-
-async def answers(client: Any) -> bool:
-    return await client.call("download") == DATA
-
-
-async def upload(client: Any, method: str, piece_bytes: int) -> bool:
+async def upload(client: Any, method: str, piece_bytes: int) -> list[bytes]:
     pieces = (DATA[at : at + piece_bytes] for at in range(0, len(DATA), piece_bytes))
-    return [item async for item in client.stream(method, pieces)] == [CHECKSUM]
+    return [item async for item in client.stream(method, pieces)]
 
 
-async def uploads_to_one_place(client: Any) -> bool:
-    return await upload(client, "queued", 100_000)
+async def all_succeed(call: Callable[[Any], Awaitable[Any]], wanted: object, way: str) -> None:
+    async def succeeds(client: Any) -> bool:
+        return await call(client) == wanted
 
-
-async def uploads_behind_a_lock(client: Any) -> bool:
-    return await upload(client, "locked", 2_500_000)
-
-
-async def all_succeed(case: Case, port: str, client_count: int, calls: int) -> None:
+    port, client_count, calls = WAYS[way]
     rpcnet = importlib.import_module("rpcnet")
     async with contextlib.AsyncExitStack() as stack:
         clients = [await stack.enter_async_context(rpcnet.AsyncClient(f"localhost:{port}", timeout=5 * PATIENCE_S)) for _ in range(client_count)]
-        results = await asyncio.gather(*(case(clients[i % client_count]) for i in range(calls)), return_exceptions=True)
+        results = await asyncio.gather(*(succeeds(clients[i % client_count]) for i in range(calls)), return_exceptions=True)
     failures = Counter(repr(result) for result in results if result is not True)
     check(not failures, dict(failures))
-
-
-def passes(case: Case, port: str, client_count: int, calls: int) -> bool:
-    name = f"{case.__name__}: {calls} calls of {client_count} clients, {'direct' if port == WORKER else 'forwarded'}"
-    return report(name, all_succeed, case, port, client_count, calls)
 
 
 async def until_served() -> None:
@@ -105,21 +88,43 @@ async def until_served() -> None:
             await asyncio.sleep(0.1)
 
 
-def main() -> bool:
-    enter()
-    cases = choose([requests, answers, uploads_to_one_place, uploads_behind_a_lock])
-    ways = [(port, clients, 100) for port in (WORKER, DIRECTOR) for clients in (1, 100)] if LONG else [(DIRECTOR, 12, 12)]
-    with tempfile.TemporaryDirectory(dir="/tmp") as work:
+@fixture(scope="module")
+def nodes() -> Iterator[None]:
+    with work_directory() as work:
         be_alone(work)
         use_package(work)
         with dev_node(work, "--listen", DIRECTOR, "--director"), dev_node(work, "--listen", WORKER, "--join", DIRECTOR):
-            socket = next(Path(work).glob(f"**/{WORKER}/**/app.sock"))
+            socket = next(work.glob(f"**/{WORKER}/**/app.sock"))
             with Program(f"{work}/service.log", sys.executable, "-c", SERVICE, env={**os.environ, "RPCNET_APP_SOCKET": str(socket)}):
                 asyncio.run(until_served())
-                passed = [passes(case, *way) for case in cases for way in ways]
+                yield
                 lcores = json.loads(run(f"{BUILD}/tools/rpcnetctl", "--socket", socket.with_name("control.sock"), "stats", "--json"))["lcores"]
-                print(f"# {sum(lcore['metrics']['rpc']['body_waits'] for lcore in lcores)} messages waited for memory at the worker")
-                return all(passed)
+                note(f"{sum(lcore['metrics']['rpc']['body_waits'] for lcore in lcores)} messages waited for memory at the worker")
 
 
-sys.exit(not main())
+@case
+@each("way", WAYS)
+async def requests(nodes: None, way: str) -> None:
+    await all_succeed(lambda client: client.call("checksum", DATA), CHECKSUM, way)
+
+
+@case
+@each("way", WAYS)
+async def answers(nodes: None, way: str) -> None:
+    await all_succeed(lambda client: client.call("download"), DATA, way)
+
+
+@case
+@each("way", WAYS)
+async def uploads_to_one_place(nodes: None, way: str) -> None:
+    await all_succeed(lambda client: upload(client, "queued", 100_000), [CHECKSUM], way)
+
+
+@case
+@each("way", WAYS)
+async def uploads_behind_a_lock(nodes: None, way: str) -> None:
+    await all_succeed(lambda client: upload(client, "locked", 2_500_000), [CHECKSUM], way)
+
+
+if __name__ == "__main__":
+    sys.exit(main(__doc__))

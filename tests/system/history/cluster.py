@@ -11,7 +11,7 @@ from stage import PATIENCE_S, Program, Stage
 PLACES = 3
 DIRECTORS, WORKERS = ("director0", "director1"), ("worker0", "worker1", "worker2")
 STYLES = dict(zip(WORKERS, ("c", "python", "asyncio"), strict=True))
-DIRECTING = {"enabled": True, "routes": [{"method": "Job.again", "idempotent": True}, {"method": "Job.*"}]}
+ROUTES = [{"method": "Job.again", "idempotent": True}, "Job.*"]
 GAUGES = "queue.waiting", "forward.in_flight", "forward.buffers", "apps.in_flight", "apps.waiting", "apps.places_used", "rpc.body_waiting"
 
 
@@ -31,20 +31,14 @@ class Cluster:
     """Two directors and three workers. The first of each has two lcores."""
 
     def __init__(self, stage: Stage) -> None:
-        self.stage, self.nodes = stage, {}
-        for name in DIRECTORS + WORKERS:
-            self.nodes[name] = stage.node(name, name[:-1], [], lcores={"count": 2 if name.endswith("0") else 1}, director=DIRECTING if name in DIRECTORS else {})
-        directors = [self.nodes[name] for name in DIRECTORS]
-        for node in self.nodes.values():
-            node.configure(cluster={"seeds": [other.addr for other in directors if other is not node]})
-            node.launch()
+        for add, names in (stage.add_director, DIRECTORS), (stage.add_worker, WORKERS):
+            for name in names:
+                add(lcores={"count": 2 if name.endswith("0") else 1})
+        self.stage, self.nodes, directors = stage.start(), {node.name: node for node in stage.directors + stage.workers}, stage.directors
         self.services = {name: self.serve(name) for name in WORKERS}
-        for node in self.nodes.values():
-            node.wait_ready()
         for service in self.services.values():
             stage.attached(service)
-        for director in directors:
-            until(lambda d=director: len(d.try_ask("workers", "Job.unary").get("workers", [])) == len(WORKERS), PATIENCE_S, f"{director.name} knows the workers")
+        stage.await_workers(stage.workers, "Job.unary")
         place = stage.world.place
         self.callers = [stage.caller("c-caller", "c", place(), directors, "director", "ada"),
                         stage.caller("asyncio-caller", "asyncio", place(), directors[1:], "director", None),  # it has to learn the other
@@ -52,7 +46,7 @@ class Cluster:
                         stage.caller("direct-caller", "python", place(), [self.nodes[WORKERS[0]]], "worker", "eve")]
 
     def serve(self, worker: str) -> Program:
-        return self.stage.serve(STYLES[worker], self.nodes[worker], "Job", PLACES)
+        return self.stage.service(STYLES[worker], self.nodes[worker], "Job", PLACES)
 
     def note_counts(self, period: int) -> None:
         """Waits for figures that each node has taken after the last call. Gauges that never return to 0 are the checker's to report."""

@@ -9,8 +9,8 @@ import time
 from collections.abc import Callable, Iterator
 
 import load
-from cluster import DIRECTING, DIRECTORS, PLACES, WORKERS, Cluster
-from nodes import Node, until
+from cluster import DIRECTORS, PLACES, WORKERS, Cluster
+from nodes import TIMED, Failed, Node, until
 from stage import PATIENCE_S
 
 NODES = DIRECTORS + WORKERS
@@ -87,8 +87,15 @@ def reload(_: Cluster, hold_s: float, node: Node) -> None:
 
 
 @kind(NODES, planned=True, ends=("control", "resolve", "relay", "export"))
-def upgrade(_: Cluster, __: float, node: Node) -> None:
-    node.ctl("upgrade")
+def upgrade(cluster: Cluster, _: float, node: Node) -> None:
+    """A node gives up an upgrade whose programs take some seconds to start, as on a busy machine. That must fail no call either."""
+    try:
+        node.ctl("upgrade")
+    except Failed as why:
+        if TIMED or " in time" not in str(why):
+            raise
+        cluster.stage.note("disturbance", given_up=str(why))
+        node.ctl("status", "--wait", str(PATIENCE_S))
 
 
 @kind(NODES)
@@ -110,14 +117,14 @@ def partition(cluster: Cluster, hold_s: float, *nodes: Node) -> None:
 def usurped(cluster: Cluster, node: Node) -> Iterator[None]:
     """Meanwhile a node of another cluster has the address. That cluster has the same certificate and the same methods."""
     stage, is_director = cluster.stage, node.name in DIRECTORS
-    foreigners = [worker := stage.node(f"foreigner{next(NUMBERS)}", "worker", [], cluster={"name": "theirs"})]
+    foreigners = [worker := stage.foreigner(f"foreigner{next(NUMBERS)}", "worker", [])]
     if is_director:
-        foreigners.append(stage.node(f"foreigner{next(NUMBERS)}", "director", [worker], cluster={"name": "theirs"}, director=DIRECTING))
+        foreigners.append(stage.foreigner(f"foreigner{next(NUMBERS)}", "director", [worker]))
     foreigners[-1].place, foreigners[-1].addr = node.place, node.addr
     node.kill()
     for one in foreigners:
         one.launch()
-    stage.attached(service := stage.serve("c", worker, "Job", PLACES, foreign=True))
+    stage.attached(service := stage.service("c", worker, "Job", PLACES, foreign=True))
     foreigners[-1].wait_ready()
     yield
     stage.kill(service)

@@ -14,6 +14,7 @@ from typing import Any
 import rust_programs
 from journal import History, Order
 from entry import ROOT
+from fleet import Fleet
 from gateway import Gateway
 from nodes import BUILD, Node, Place, World, check, run, until
 from python_site import use_package
@@ -66,29 +67,32 @@ class Program:
     server: subprocess.Popen | None = None  # of gRPC, if `process` is rpcnet-attach
 
 
-class Stage:
-    """Any thread may use it. callers: the names of those that get a certificate."""
+class Stage(Fleet):
+    """Its nodes have default limits, and pass on who calls. Any thread may use it.
+    callers: the names of those that get a certificate."""
 
-    def __init__(self, world: World, callers: list[str]) -> None:
-        self.world, self.directory = world, Path(world.work, "journals")
+    def __init__(self, world: World, callers: list[str], routes: list[Any], patient: bool = True) -> None:
+        self.authorities = Path(world.work, "ca.crt")
+        super().__init__(world, routes, patient=patient, names=["node"], limits=None, tls={"ca": str(self.authorities)}, rpc={"trusted_directors": ["dns:node"]})
+        self.layers.append({"cluster": {"name": "ours", "ca": self.ca}})
+        self.directory = Path(world.work, "journals")
         self.directory.mkdir()
         self.history, self.lock = History(), threading.RLock()
         self.programs: dict[str, Program] = {}
         self._read: dict[str, int] = {}  # the bytes of each journal that history has
         self._count = 0  # of orders
         use_package(world.work)
-        for name in "node", *callers:
+        for name in callers:
             run("tools/certs", "--name", name, f"{world.work}/{name}.tls")
-        world.certs = f"{world.work}/node.tls"
-        self.ca = Path(world.work, "ca.crt")
-        self.ca.write_bytes(b"".join(path.read_bytes() for path in Path(world.work).glob("*.tls/node.crt")))
+        self.authorities.write_bytes(b"".join(path.read_bytes() for path in (Path(self.ca), *Path(world.work).glob("*.tls/node.crt"))))
+        self.callback(self._end_programs)
 
-    def node(self, name: str, role: str, seeds: list[Node], **sections: Any) -> Node:
-        """A node with default limits, which passes on who calls. It is not started yet."""
-        cluster = {"enabled": True, "name": "ours", "ca": f"{self.world.certs}/node.crt", "tags": {"role": role}, "seeds": [seed.addr for seed in seeds]}
+    def foreigner(self, name: str, role: str, seeds: list[Node]) -> Node:
+        """A node of another cluster, with the same certificate and routes. It is not started yet."""
         with self.lock:
-            node = self.world.add(name, limits=None, tls={"ca": str(self.ca)}, rpc={"trusted_directors": ["dns:node"]}, cluster=cluster)
-        node.configure(**sections)
+            node = self.world.add(name, director={"enabled": True, "routes": self.routes} if role == "director" else {})
+        for sections in *self.layers, {"cluster": {"name": "theirs", "tags": {"role": role}, "seeds": [seed.addr for seed in seeds]}}:
+            node.configure(**sections)
         return node
 
     def note(self, kind: str, **fact: Any) -> None:
@@ -102,7 +106,7 @@ class Stage:
             self._read[name] = 0
             return subprocess.Popen(list(map(str, command)), stdin=subprocess.PIPE, stdout=journal, stderr=log, cwd=self.directory, env={**os.environ, **env})
 
-    def serve(self, style: str, node: Node, prefix: str, places: int, foreign: bool = False) -> Program:
+    def service(self, style: str, node: Node, prefix: str, places: int, foreign: bool = False) -> Program:
         command = SERVICES[style]()
         with self.lock:
             name = f"{style}-service{len(self.history.facts['service'])}"
@@ -134,8 +138,8 @@ class Stage:
     def gateway(self, name: str, place: Place, servers: list[Node]) -> Gateway:
         """A gateway with default limits, which the nodes trust to say who calls."""
         with self.lock:
-            gateway = Gateway(self.world, place, servers, f"--client-ca={self.ca}", f"--cert={self.world.certs}/node.crt", f"--key={self.world.certs}/node.key",
-                              tls=True, port=9000 + 2 * len(self.world.nodes), name=name)
+            gateway = self.add_gateway(f"--client-ca={self.authorities}", f"--cert={self.ca}", f"--key={self.world.certs}/node.key",
+                                       place=place, servers=servers, tls=True, name=name)
         return gateway.start()
 
     def caller(self, name: str, style: str, place: Place, servers: list[Node], via: str, identity: str | None) -> Program:
@@ -145,7 +149,7 @@ class Stage:
         # Callers have a thread for each call. With an arena for each, malloc would keep the sum of their peaks, which hides what is in use.
         process = self._start(name, [*place.enter, *CALLERS[style].command(), ",".join(server.addr for server in dialled), *files],
                               MALLOC_ARENA_MAX="1", MALLOC_MMAP_THRESHOLD_="65536",
-                              RPCNET_CA=f"{self.world.certs}/node.crt", RPCNET_CALL=str(ROOT / BUILD / "tools/rpcnet-call"))
+                              RPCNET_CALL=str(ROOT / BUILD / "tools/rpcnet-call"))
         self.programs[name] = Program(name, style, process, via=via)
         return self.programs[name]
 
@@ -209,7 +213,7 @@ class Stage:
             shutil.copy(path, kept)
         return kept.relative_to(ROOT)
 
-    def close(self) -> None:
+    def _end_programs(self) -> None:
         for program in self.programs.values():
             for process in filter(None, (program.process, program.server)):
                 process.kill()
