@@ -3,7 +3,7 @@
 
 Without --long, one director is killed and one is drained, and no time is judged. --long does each
 20 times under 3,000 calls a second, and judges the longest time without an answer. It also runs
-directors of the last release, which it builds first.
+directors of the release 3d5437c, which it builds first.
 
 example: tests/system/directors.py --long 'drains_*'
 """
@@ -20,6 +20,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from cases import case, long_case, main, note
+from fleet import Fleet
 from nodes import BUILD, PATIENCE_S, check, run, until
 
 ROUNDS, RATE = 20, 3000
@@ -27,20 +28,16 @@ LOOP, BLOCKING = 0, 16  # threads that make blocking calls
 KILL_GAP_MS, DRAIN_GAP_MS = 1500, 50
 
 
-class Cluster:
+class Cluster(Fleet):
     """Directors in the zones a, b and c, and two workers."""
 
-    def __init__(self, world, build=BUILD, route="reverse"):
-        self.world, self.place = world, world.place()
-        self.directors = [world.add(f"director-{zone}") for zone in "abc"]
-        self.workers = [world.add(f"worker{i}") for i in (1, 2)]
-        for node, zone in zip(self.directors, "abc", strict=True):
-            node.configure(director={"enabled": True, "routes": [{"method": route}]}, cluster={"tags": {"zone": zone}})
-        for node in self.workers:
-            node.configure(cluster={"tags": {"role": "worker"}})
-        world.build = build
-        for node in world.nodes:
-            node.configure(cluster={"enabled": True, "seeds": [d.addr for d in self.directors if d is not node]})
+    def __init__(self, world, build=BUILD, route="reverse", patient=False):
+        super().__init__(world, [route], patient=patient)
+        self.place, world.build = world.place(), build
+        for zone in "abc":
+            self.add_director(f"director-{zone}", cluster={"tags": {"zone": zone}})
+        for _ in range(2):
+            self.add_worker()
         world.start()
         self.settle()
 
@@ -51,10 +48,6 @@ class Cluster:
 
         for director in self.directors:
             until(lambda d=director: knows_all(d), PATIENCE_S, f"{director.name} knows the cluster")
-
-    def restart(self, node):
-        node.start()
-        self.settle()
 
     def listed(self, node):
         """The result of rpcnet.directors: (address, zone, draining) for each entry."""
@@ -83,7 +76,7 @@ class Load:
     def __init__(self, cluster, servers, idempotent, rate, threads, zone=""):
         self.process = cluster.place.popen(
             f"{BUILD}/tests/system/paced", ",".join(d.addr for d in servers), "reverse", "idempotent" if idempotent else "once", rate, threads,
-            env={**os.environ, "RPCNET_CA": f"{cluster.world.certs}/node.crt", "RPCNET_ZONE": zone}, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            env={**os.environ, "RPCNET_ZONE": zone}, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.answered, self.gap_ms = 0, 0
 
     def read(self):
@@ -136,7 +129,7 @@ def check_lists(cluster):
     until(lambda: (c.addr, "c", True) in cluster.listed(a), PATIENCE_S, "the tag draining is listed")
     c.ctl("tag", "unset", "draining")
     for director in cluster.directors:
-        director.configure(tls={"ca": f"{cluster.world.certs}/node.crt"}, cluster={"ca": f"{cluster.world.certs}/node.crt"})  # rules need it
+        director.configure(tls={"ca": cluster.ca}, cluster={"ca": cluster.ca})  # rules need it
         director.ctl("reload")
     routes, rules = b.sections["director"]["routes"], [{"method": "sleep", "clients": ["dns:nobody"]}]
     for director, rpc, count in (({"routes": [{"method": "Other.*"}]}, None, 2), ({"routes": routes}, None, 3), ({}, {"access": rules}, 2), ({}, None, 3)):
@@ -147,7 +140,7 @@ def check_lists(cluster):
 
 @case
 def clients_learn_the_directors_and_outlive_two(world):
-    cluster = Cluster(world)
+    cluster = Cluster(world, patient=True)
     a, b, c = cluster.directors
     check_lists(cluster)
     for named, victim, zone, end in ((b, a, "a", kill), (c, b, "b", drain)):
@@ -177,7 +170,8 @@ def rounds(cluster, servers, end, idempotent, threads, count=ROUNDS):
             end(victim)
             gaps.append(load.goes_on())
             loads.append(os.getloadavg()[0])
-            cluster.restart(victim)
+            victim.start()
+            cluster.settle()
     note(f"{count} times {end.__name__}, {threads or 'no'} blocking threads, {'' if idempotent else 'not '}idempotent: {load.answered} calls, none failed, "
          f"{statistics.median(rates):.0f} a second; longest gap {max(gaps)} ms, median {statistics.median(gaps):.1f} ms; in the second before each: "
          f"{max(quiet)} ms at most; load average {statistics.median(loads):.1f} on {os.cpu_count()} cores")

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """usage: tests/system/long_jobs.py [--long] [CASE...]
 
-Jobs that outlast their node's SIGTERM, or their caller. The nodes have default times.
+Jobs that outlast their node's SIGTERM, or their caller. The nodes have default drain times.
 --long: a job really runs for more than 30 s of a drain.
 
 example: tests/system/long_jobs.py 'a_drain_*'
@@ -19,6 +19,7 @@ from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from cases import case, main
+from fleet import Fleet
 from nodes import BUILD, LONG, PATIENCE_S, check, until
 from python_site import Program, use_package
 
@@ -70,8 +71,8 @@ def seconds_asked_of(systemd):
 @case
 def a_drain_lasts_as_long_as_the_service_has_declared(world):
     gate = Path(world.work, "gate")
-    director = world.add("director", cluster={"enabled": True, "tags": {"role": "director"}}, director={"enabled": True, "routes": [{"method": "*"}]})
-    worker = world.add("worker", cluster={"enabled": True, "tags": {"role": "worker"}, "seeds": [director.addr]})
+    fleet = Fleet(world, node={"drain_timeout": "auto"})
+    director, worker = fleet.add_director(), fleet.add_worker()
     with start_under_systemd(director) as of_director, start_under_systemd(worker) as of_worker, served(worker) as service:
         until(lambda: director.members().get(worker.id, {}).get("tags", {}).get("rpcnet.drain") == "600", PATIENCE_S, "the director learns the drain time")
         until(lambda: submit(director, "/").wait() == 0, PATIENCE_S, "the director reaches the service")
@@ -89,8 +90,8 @@ def a_drain_lasts_as_long_as_the_service_has_declared(world):
 
 @case
 def a_new_director_waits_for_its_first_worker(world):
-    director = world.add("director", cluster={"enabled": True}, director={"enabled": True, "grace": "10m", "routes": [{"method": "*", "tags": {"role": "worker"}}]})
-    worker = world.add("worker", cluster={"enabled": True, "seeds": [director.addr]}, apps={"tags": {"role": "worker"}})
+    fleet = Fleet(world, role_in="apps")
+    director, worker = fleet.add_director(director={"grace": "10m"}), fleet.add_worker()
     director.start()
     job = submit(director, "/")
     until(lambda: job.poll() is not None or director.total("queue", "waiting"), PATIENCE_S, "the call arrives")
