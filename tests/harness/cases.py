@@ -87,20 +87,6 @@ def report(name, function, *arguments, more="", logs=list):
     return verdict(name, None, more(result) if callable(more) else more)
 
 
-def choose(usual, others=()):
-    """The cases that the command line names, or else the usual ones."""
-    known = {one.__name__: one for one in (*usual, *others)}
-    names = [word for word in sys.argv[1:] if word != "--long"]
-    if not set(names) <= set(known):
-        sys.exit(f"the cases are {', '.join(known)}")
-    return [known[name] for name in names] or list(usual)
-
-
-def matching(options):
-    """The registered cases that options.case and options.long select."""
-    return [one for one in CASES if any(fnmatch.fnmatch(one.__name__, c) for c in options.case) and (options.long or not hasattr(one, "long"))]
-
-
 def command_line(description):
     """The options that all programs have. A program may add its own, and parse them when it is imported."""
     parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
