@@ -238,7 +238,9 @@ enum rn_net_kind rn_net_parse(const struct rn_net_if *nif, struct rn_stats_net *
     return ip4(&p, frame + at, len - at);
   case RN_ETHERTYPE_IP6:
     return ip6(&p, frame + at, len - at);
-  case RN_ETHERTYPE_ARP:
+  case RN_ETHERTYPE_ARP: /* other lcores get a copy of each field */
+    *d = (struct rn_dgram){ 0 };
+    *m = (struct rn_net_meta){ .src_mac = m->src_mac };
     return message(&p, RN_NET_ARP, frame + at, len - at);
   default:
     return drop(&st->drop_ethertype);

@@ -109,6 +109,21 @@ static void wrong_ip_checksum_is_dropped(void **state) {
   assert_int_equal(st.drop_ip_checksum, 1);
 }
 
+/* Each field is copied to the other lcores. */
+static void arp_leaves_no_field_unset(void **state) {
+  (void)state;
+  struct rn_net_if nif = frames_port(false);
+  struct rn_stats_net st = { 0 };
+  struct rn_dgram d = { .ecn = 3, .path.remote.port = 1 };
+  struct rn_net_meta m = { .hop_limit = 1, .dst_multicast = true };
+  uint8_t f[FRAMES_MAX];
+  uint32_t len = frames_udp4(f);
+  f[13] = 0x06; /* the EtherType becomes that of ARP */
+  assert_int_equal(rn_net_parse(&nif, &st, f, len, &d, &m), RN_NET_ARP);
+  assert_ptr_equal(m.src_mac, f + 6);
+  assert_int_equal(m.hop_limit | m.dst_multicast | d.ecn | d.path.remote.port, 0);
+}
+
 static void tells_path_ecn_and_mac(void **state) {
   (void)state;
   struct rn_net_if nif = frames_port(false);
@@ -268,6 +283,7 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(each_frame_has_its_verdict),
     cmocka_unit_test(wrong_ip_checksum_is_dropped),
+    cmocka_unit_test(arp_leaves_no_field_unset),
     cmocka_unit_test(tells_path_ecn_and_mac),
     cmocka_unit_test(reads_our_vlan_and_the_priority_tag),
     cmocka_unit_test(walks_extension_headers),
