@@ -14,6 +14,9 @@
 #include <sys/mman.h>
 #include <sys/random.h>
 #include <unistd.h>
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#endif
 
 #define NEIGHBOURS 1024u
 #define METHODS    1024u /* for the handlers of all modules */
@@ -33,6 +36,9 @@ void *rn_lcore_memory(size_t bytes) {
   if (p == MAP_FAILED)
     return NULL;
   (void)madvise(p, bytes, MADV_NOHUGEPAGE);
+#ifdef __SANITIZE_ADDRESS__
+  __lsan_register_root_region(p, bytes); /* what an lcore still holds at the exit is no leak */
+#endif
   return p;
 }
 

@@ -242,7 +242,7 @@ static int run(const char *config, bool only_try) {
   int fds[3 + RN_TOPO_LCORES_MAX + RN_PARENT_PARCEL_FDS];
   size_t fd_count = sizeof(fds) / sizeof(fds[0]);
   char why[256] = "";
-  uv_loop_t loop;
+  static uv_loop_t loop; /* as its handles, it lasts until the exit */
   if (rn_startup_hello(RN_PARENT_FD_CHANNEL, &hello, fds, &fd_count) != RN_OK)
     return EXIT_CONFIG;
   if (rn_startup_load(&src, &startup) != RN_OK || rn_startup_attach(&src, &startup) != RN_OK)

@@ -11,6 +11,13 @@
 
 #include "util/err.h"
 
+#ifdef __SANITIZE_ADDRESS__
+/* UBSan reads its options only at its first report, from /proc/self/environ. A process that has
+ * given up its privileges cannot read that file, and would go on after the report. */
+const char *__ubsan_default_options(void);
+const char *__ubsan_default_options(void) { return "halt_on_error=1:print_stacktrace=1"; }
+#endif
+
 /* Sets the parent-death signal again: the kernel clears it when the process's user changes. */
 static int renew_parent_death(int sig, pid_t parent) {
   if (sig == 0)

@@ -9,6 +9,7 @@ rpcnet-gateway, which always has a filter. The gateway checks its own account of
 import os
 import re
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from cases import command_line, fixture
@@ -61,8 +62,9 @@ def reports(shared_world):
         check(b"__asan_report_" in code and b"__ubsan_handle_" in code, f"{path} is not built with ASan and UBSan: set RPCNET_BUILD=build/debug")
     make_reports_fatal(shared_world.work)
     yield (found := Reports(shared_world.work))
-    running = [node for node in reversed(shared_world.nodes) if node.process and node.process.poll() is None]
-    statuses = {Path(node.log_path).stem: node.stop() for node in running}
+    running = [node for node in shared_world.nodes if node.process and node.process.poll() is None]
+    with ThreadPoolExecutor() as pool:
+        statuses = dict(pool.map(lambda node: (Path(node.log_path).stem, node.stop()), running))
     found.check("at the end of the cluster")
     check(set(statuses.values()) <= {0}, f"the cluster has ended with {statuses}")
 
