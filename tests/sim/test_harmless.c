@@ -126,12 +126,12 @@ static void remove_sockets(const char *dir) {
 
 int main(int argc, char **argv) {
   char dir[] = "/tmp/rpcnet-harmless-XXXXXX";
-  const struct scenario *scenario = NULL;
   struct seeds seeds;
   uint32_t failed = 0;
   if (!seeds_asked_for(argc, argv, usage, NOT_GIVEN, &seeds))
     return 2;
-  if (seeds.scenario != NULL && (scenario = scenario_named(seeds.scenario)) == NULL)
+  const struct scenario *scenario = seeds.scenario != NULL ? scenario_named(seeds.scenario) : NULL;
+  if (seeds.scenario != NULL && scenario == NULL)
     return 2;
   if (seeds.to == NOT_GIVEN && scenario != NULL)
     seeds.from = seeds.to = scenario->seed;
