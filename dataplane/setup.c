@@ -30,6 +30,33 @@
 
 #define LOOK_PAGES 4096u /* for each call of mincore */
 
+#ifdef __SANITIZE_ADDRESS__
+struct mapping {
+  uint8_t *mem;
+  size_t bytes;
+};
+
+/* What an lcore still holds at the exit is no leak. LeakSanitizer gets only the pages in use: to
+ * read all would take longer than rpcnetd waits. */
+static void show_to_leak_check(int status, void *mapping) {
+  (void)status;
+  const struct mapping *m = mapping;
+  const size_t page = (size_t)getpagesize(), count = (m->bytes + page - 1) / page;
+  unsigned char *resident = calloc(count + 1, 1);
+  if (resident != NULL && mincore(m->mem, m->bytes, resident) == 0) {
+    for (size_t i = 0, first = 0; i <= count; i++) {
+      if ((resident[i] & 1) != 0)
+        continue;
+      if (i > first)
+        __lsan_register_root_region(m->mem + first * page, (i - first) * page);
+      first = i + 1;
+    }
+  }
+  free(resident);
+  free(mapping);
+}
+#endif
+
 void *rn_lcore_memory(size_t bytes) {
   void *p =
       mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
@@ -37,7 +64,9 @@ void *rn_lcore_memory(size_t bytes) {
     return NULL;
   (void)madvise(p, bytes, MADV_NOHUGEPAGE);
 #ifdef __SANITIZE_ADDRESS__
-  __lsan_register_root_region(p, bytes); /* what an lcore still holds at the exit is no leak */
+  struct mapping *m = malloc(sizeof(*m));
+  RN_ASSERT(m != NULL && on_exit(show_to_leak_check, m) == 0);
+  *m = (struct mapping){ p, bytes };
 #endif
   return p;
 }

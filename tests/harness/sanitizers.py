@@ -12,8 +12,8 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cases import command_line, fixture
-from nodes import check
+from cases import command_line, fixture, note
+from nodes import TIMED, check
 
 SANITIZED = "--sanitized" in sys.argv
 SECTIONS = {"node": {"sandbox": False}} if SANITIZED else {}
@@ -66,6 +66,10 @@ def reports(shared_world):
     with ThreadPoolExecutor() as pool:
         statuses = dict(pool.map(lambda node: (Path(node.log_path).stem, node.stop()), running))
     found.check("at the end of the cluster")
+    # rpcnetd gives its children a few seconds to end, which a busy machine may not leave to LeakSanitizer.
+    if cut := [Path(node.log_path).stem for node in running if "killed by signal 9" in node.log().rpartition("Terminated: ending")[2]]:
+        check(not TIMED, f"the search for leaks was cut short in {cut}")
+        note(f"the search for leaks was cut short in {cut}")
     check(set(statuses.values()) <= {0}, f"the cluster has ended with {statuses}")
 
 
