@@ -142,4 +142,6 @@ for drawn in range(OPTIONS.seed, OPTIONS.seed + OPTIONS.seeds):
     globals()[f"seed_{drawn}"] = case(lambda world, seed=drawn: play(world, seed, OPTIONS.seconds))
 
 if __name__ == "__main__":
+    if OPTIONS.seed < 0 or min(OPTIONS.seeds, OPTIONS.seconds) < 1:
+        PARSER.error("--seed cannot be negative, and --seeds and --seconds must be at least 1")
     sys.exit(main(PARSER))

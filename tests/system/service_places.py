@@ -18,6 +18,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from cases import case, long_case, main
+from fleet import Fleet
 from nodes import BUILD, PATIENCE_S, Node, World, check, until
 
 PROGRAM = f"{BUILD}/tests/system/busy-service"
@@ -26,9 +27,9 @@ PROGRAM = f"{BUILD}/tests/system/busy-service"
 class Scene(contextlib.ExitStack):
     """A node, and the programs around it. Jobs block until the file `gate` exists."""
 
-    def __init__(self, world: World, **sections: dict) -> None:
+    def __init__(self, world: World, node: Node | None = None, **sections: dict) -> None:
         super().__init__()
-        self.node: Node = world.add("node", limits=None)
+        self.node: Node = node or world.add("node", limits=None)
         self.node.configure(**sections)
         self.place = world.place()
         self.gate, self.log = Path(world.work, "gate"), Path(world.work, "jobs")
@@ -135,10 +136,9 @@ def a_hundred_long_answers_from_one_place(world: World) -> None:
 
 @long_case
 def a_hundred_long_answers_through_a_director(world: World) -> None:
-    director = world.add("director", limits=None, cluster={"enabled": True, "tags": {"role": "director"}},
-                         director={"enabled": True, "routes": [{"method": "*"}]})
-    director.start()
-    with Scene(world, cluster={"enabled": True, "seeds": [director.addr], "tags": {"role": "worker"}}) as s:
+    fleet = Fleet(world, limits=None)
+    (director := fleet.add_director()).start()
+    with Scene(world, fleet.add_worker()) as s:
         long_messages_arrive(s, 0, 100, director)
 
 
