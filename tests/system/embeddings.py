@@ -26,6 +26,8 @@ TEXTS = [*sentences(40, 1), "", "Ünïcödé 猫 🐈"]
 LONG_TEXT = "longer than the model takes " * 200
 ROUNDING = 1e-5
 CLIENTS, CALLS_EACH = 8, 40  # at once: more than the slots of all processes
+# The example with a drain that a busy machine cannot outlast.
+PATIENT = "import embed; embed.service._drain_s = 3600; embed.service.run()"
 # The example in two processes, which print their id and the size of each batch.
 WATCHED = """import embed, os
 run = embed.model.run
@@ -37,7 +39,7 @@ embed.service.run(processes=2)"""
 def cluster(shared_world):
     use_model(shared_world.work)
     with TwoWorkers(shared_world) as made:
-        made.serve(made.workers[0], EXAMPLE)
+        made.serve(made.workers[0], sys.executable, "-B", "-c", PATIENT)
         made.serve(made.workers[1], sys.executable, "-B", "-c", WATCHED)
         until(lambda: all('"embed"' in node.ctl("apps", "--json") for node in made.workers), 3 * PATIENCE_S, made.service_logs, 0.5)
         made.await_routes("embed", made.workers)
