@@ -3,6 +3,7 @@
 The harness reads the command line when it is imported, so it is imported only once sys.argv is the program's."""
 
 import asyncio
+import faulthandler
 import inspect
 import os
 import re
@@ -71,6 +72,9 @@ def pytest_sessionstart(session):
         pytest.fail("it still ran when the program got SIGTERM")
 
     os.chdir(session.config.rootpath.parent)
+    for name in "LINES", "COLUMNS":  # readline, which pytest imports, sets them for all programs that cases start
+        if name not in os.environ:
+            os.unsetenv(name)
     signal.signal(signal.SIGTERM, ended)
     os.register_at_fork(after_in_child=lambda: signal.getsignal(signal.SIGTERM) is ended and signal.signal(signal.SIGTERM, signal.SIG_DFL))
 
@@ -80,9 +84,14 @@ def pytest_itemcollected(item):
         item.add_marker("long")
 
 
-def pytest_collection_modifyitems(config, items):
-    from cases import matches
+def pytest_collection_modifyitems(session, config, items):
+    from cases import CASES, matches
 
+    collected = {item.function for item in items}
+    if not any("::" in word for word in config.args):
+        lost = [one.__name__ for one in CASES if one not in collected and one.__globals__["__file__"] == sys.argv[0]]
+        if lost and not session.testsfailed:
+            raise pytest.UsageError(f"pytest finds only cases that have a name of their own in the program, and these have none: {', '.join(lost)}")
     usual = [item for item in items if "--long" in sys.argv or not item.get_closest_marker("long")]
     for pattern in config.option.case:
         if not any(matches(item.name, [pattern]) for item in usual):
@@ -113,10 +122,13 @@ def pytest_runtest_makereport(item, call):
     why = call.excinfo and call.excinfo.value
     if isinstance(why, Skipped):
         report.outcome, report.longrepr = "skipped", (str(item.path), item.location[1] + 1, str(why))
-    elif report.failed:
+    elif report.failed and why is not None:
         report.why = str(why) or repr(why)
+        alone = call.when != "teardown"  # a fixture that ends may judge what all cases have done
         worlds = [value for name, value in (item.funcargs or {}).items() if name in ("world", "shared_world") and "--logs" in sys.argv]
-        report.sections.append(("evidence", "\n".join([*(line for world in worlds for line in world.logs()), *evidence.keep(item.name)])))
+        if not hasattr(why, "evidence"):  # a fixture that has failed raises the same exception for each later case
+            why.evidence = [*(line for world in worlds for line in world.logs()), *evidence.keep(item.name, alone)]
+        report.sections.append(("evidence", "\n".join(why.evidence)))
     if call.when == "teardown":
         evidence.clear()
     return report
@@ -146,6 +158,16 @@ class Lines:
     @staticmethod
     def say(line, *details):
         print(line, *(f"# {one}" for text in details for one in text.splitlines()), sep="\n", flush=True)
+
+
+@pytest.fixture(autouse=True)
+def watchdog():
+    """Ends a case that hangs, and says where. A module in C can keep Python from handling SIGTERM."""
+    from nodes import LONG, PATIENCE_S
+
+    faulthandler.dump_traceback_later((50 if LONG else 12) * PATIENCE_S, exit=True, file=sys.__stderr__)
+    yield
+    faulthandler.cancel_dump_traceback_later()
 
 
 @pytest.fixture

@@ -69,10 +69,11 @@ def verdict(name, why, more="", details=()):
     return not why
 
 
-def report(name, function, *arguments, more="", logs=list):
+def report(name, function, *arguments, more="", logs=list, always=False):
     """Runs a case, which may be async, and prints its line. Returns whether it passed. more: as for verdict(), or a
-    function that makes it from the case's result. logs: returns lines to print after a failure."""
-    if not matches(name, wanted()):
+    function that makes it from the case's result. logs: returns lines to print after a failure. always: later
+    cases build on this one, so it runs even if it was not asked for."""
+    if not always and not matches(name, wanted()):
         print(f"# left out: {name}\n", end="", flush=True)
         return True
     try:

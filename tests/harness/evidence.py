@@ -70,8 +70,9 @@ def copy(source: Path, target: Path) -> None:
                     kept.write_bytes(file.read(FILE_BYTES))
 
 
-def keep(case: str) -> list[str]:
-    """Copies the directories of a case that has failed. Returns lines that say where, and how to repeat the case."""
+def keep(case: str, alone: bool = True) -> list[str]:
+    """Copies the directories of a case that has failed. Returns lines that say where, and how to repeat the case.
+    alone: the case by itself shows the failure. Otherwise the command runs the whole program."""
     program = Path(sys.argv[0]).resolve()
     home = ROOT / "build/test/failed" / program.stem
     lines = []
@@ -86,5 +87,6 @@ def keep(case: str) -> list[str]:
         except OSError as why:
             lines.append(f"the logs could not be kept: {why}")
     settings = [f"{name}={shlex.quote(os.environ[name])}" for name in ("RPCNET_DRIVER", "RPCNET_TIMED") if os.environ.get(name)]
-    words = ["--build", os.environ.get("RPCNET_BUILD", "build/release"), os.path.relpath(program, ROOT), case, *(["--"] if sys.argv[1:] else []), *sys.argv[1:]]
+    words = ["--build", os.environ.get("RPCNET_BUILD", "build/release"), os.path.relpath(program, ROOT), *[case] * alone]
+    words += ["--", *sys.argv[1:]] if sys.argv[1:] or not alone else []
     return [*lines, "repeat: " + " ".join([*settings, "tools/test", shlex.join(words)])]

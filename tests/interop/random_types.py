@@ -161,7 +161,7 @@ def main():
         work = Path(o.keep or temporary).resolve()
         work.mkdir(exist_ok=True)
         name = f"{o.types} random types of seed {o.seed} have the bytes of serde"
-        return not (report(name, compare, work, o) and report(f"{name} from Python", compare_python, work))
+        return not (report(name, compare, work, o, always=True) and report(f"{name} from Python", compare_python, work))
 
 
 sys.exit(main())

@@ -414,7 +414,7 @@ def main():
         return f"the cases are {', '.join(case.__name__ for case in known)}"
     cases = [case for case in known if matches(case.__name__, patterns)]
     os.chdir(ROOT)
-    return not (report("the archive, the wheels and an old system are made", prepare, cases) and all([in_namespaces(case) for case in cases]))
+    return not (report("the archive, the wheels and an old system are made", prepare, cases, always=True) and all([in_namespaces(case) for case in cases]))
 
 
 if __name__ == "__main__":

@@ -119,7 +119,7 @@ def main():
         return print(__doc__, end="")
     old = Path(sys.argv[1]).resolve() if sys.argv[1:] else None
     os.chdir(ROOT)
-    if not report(builds.__doc__, builds):
+    if not report(builds.__doc__, builds, always=True):
         return 1
     passed = [report(case.__doc__, case) for case in (names_what_is_embedded, is_hardened, lintian_agrees)]
     return not all([*passed, report(upgrades.__doc__, upgrades, old)])

@@ -74,7 +74,7 @@ def serves_and_survives_a_kill(model):
         check(node.stop() == 0, "the node ends with an error")
 
     one.__name__ = f"serves_on_{model}"
-    case(one)
+    globals()[one.__name__] = case(one)
 
 
 for each in MODELS:

@@ -308,7 +308,7 @@ def add_update(layout, version):
         update(world, layout, version)
 
     one.__name__ = f"update_on_{layout}_ipv{version}"
-    long_case(one)
+    globals()[one.__name__] = long_case(one)
 
 
 for network in itertools.product((*POD_NETWORKS, "bridge"), (4, 6)):

@@ -78,7 +78,7 @@ def names(world, fault, helper):
 
 def add_case(kind, name, function):
     function.__name__ = name
-    kind(function)
+    globals()[name] = kind(function)
 
 
 def add_fault(fault):
@@ -97,7 +97,7 @@ def add_model(model):
 
 
 @case
-def every_fault_of_the_card_has_a_case(_):
+def every_fault_of_the_card_has_a_case():
     faults = re.findall(r"^  X\((\w+)\)", Path("tests/card/card.h").read_text(), re.M)
     of_bonds = set(re.findall(r"faults=(\w+)", Path("tests/card/test_bond.c").read_text())) & {"no_start", "fixed_mac"}
     tried = [*NAMED, *HARMLESS, *of_bonds]

@@ -10,7 +10,6 @@ pytest is downloaded too if that Python lacks it.
 
 example: tests/system/python_package.py handler_raises ctrl_c
 """
-import faulthandler
 import importlib.util
 import os
 import sys
@@ -22,7 +21,7 @@ sys.path[:0] = [str(HERE.parent / "harness"), str(HERE / "python")]
 from cases import fixture, main  # noqa: E402
 from entry import enter  # noqa: E402
 from evidence import work_directory  # noqa: E402
-from nodes import LONG, PATIENCE_S  # noqa: E402
+from nodes import PATIENCE_S  # noqa: E402
 from python_site import ROOT, Program, be_alone, dev_node, generate_python, import_package, other_packages, use_package  # noqa: E402
 
 enter()
@@ -51,14 +50,6 @@ def scene():
         with dev_node(work), Program(work / "served.log", sys.executable, HERE / "python/served.py") as served, rpcnet.Client(timeout=PATIENCE_S) as client:
             served.awaits("serving")
             yield SimpleNamespace(work=work, site=site, served=served, client=client, shapes=importlib.import_module("shapes"))
-
-
-@fixture(autouse=True)
-def watchdog():
-    """A deadlock in the module in C keeps Python from handling signals, so pytest could not say where it is."""
-    faulthandler.dump_traceback_later(3600 if LONG else 5 * PATIENCE_S, exit=True, file=sys.__stderr__)
-    yield
-    faulthandler.cancel_dump_traceback_later()
 
 
 if __name__ == "__main__":

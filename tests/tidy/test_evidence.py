@@ -56,6 +56,7 @@ echo "the cause" >"$log"
 same 'first one' a a
 same 'second one' a "$1"
 same third a a
+same third a "${2:-a}"
 '''
 
 
@@ -104,6 +105,11 @@ class Python(InTree):
         self.assertEqual(self.ended(self.start("passes", "nope"))[:2],
                          (4, ["ERROR: no case matches 'nope'; the cases are passes, fails, cannot_start, skips, hangs (--long)"]))
 
+    def test_a_case_that_pytest_would_not_find_is_an_error(self):
+        (self.root / "tests/system/sample.py").write_text(PYTHON.replace("if __name__", "case(lambda: None)\nif __name__"))
+        status, lines, _, _ = self.ended(self.start("passes"))
+        self.assertEqual((status, lines[0].split(": ")[-1]), (4, "<lambda>"))
+
     def test_a_case_that_hangs_keeps_its_files_when_it_is_ended(self):
         process = self.start("hangs")
         self.assertEqual(process.stdout.readline(), "# waiting\n")
@@ -115,8 +121,11 @@ class Python(InTree):
 class Shell(InTree):
     def test_a_failure_keeps_the_files(self):
         self.assertEqual(self.ended(self.start("bash", "tests/system/sample.sh", "b"))[1:], (
-            ["ok first one", "not ok second one: found 'a', wanted 'b'", "ok third"], ["the cause"],
+            ["ok first one", "not ok second one: found 'a', wanted 'b'", "ok third", "ok third"], ["the cause"],
             ["tools/test --build build/x tests/system/sample.sh 'second one' -- 'b'"]))
+
+    def test_a_name_that_is_used_twice_repeats_the_whole_program(self):
+        self.assertEqual(self.ended(self.start("bash", "tests/system/sample.sh", "a", "b"))[3], ["tools/test --build build/x tests/system/sample.sh -- 'a' 'b'"])
 
     def test_the_program_ends_after_the_check_that_was_asked_for(self):
         self.assertEqual(self.ended(self.start("bash", "tests/system/sample.sh", "b", cases="first one"))[:2], (0, ["ok first one"]))

@@ -9,6 +9,7 @@ chmod 755 "$work"
 log=$work/log # the tested program's log; its end is shown when a check fails
 failures=0
 patience=1 # `within` waits this many times as long
+declare -A told_checks=()
 program_arguments=("$@")
 mapfile -t wanted_checks < <(printf %s "${RPCNET_CASES:-}") # patterns, from tools/test
 unset RPCNET_CASES
@@ -33,7 +34,9 @@ trap cleanup EXIT
 # keep_evidence NAME: copies the files of $work, and prints the command that repeats the check. A program
 # can define collect_evidence, to put more files there first. tests/harness/evidence.py does this for Python.
 keep_evidence() {
-  local program=${0##*/} name=${1//[^A-Za-z0-9_.-]/_} kept settings=''
+  local program=${0##*/} name=${1//[^A-Za-z0-9_.-]/_} kept settings='' check=" ${1@Q}"
+  # The name would stop the program at an earlier check, or look like an option.
+  [[ -z ${told_checks[$1]:-} && $1 != -* ]] || check=''
   ! declare -F collect_evidence >/dev/null || collect_evidence >/dev/null 2>&1
   kept=build/test/failed/${program%.sh}
   if mkdir -p "$kept" && kept=$(mktemp -d "$kept/${name:0:80}.XXXXXXXX") && chmod 755 "$kept"; then
@@ -41,7 +44,7 @@ keep_evidence() {
     echo "# kept: $kept"
   fi
   [ -z "${RPCNET_TIMED:-}" ] || settings='RPCNET_TIMED=1 '
-  echo "# repeat: ${settings}tools/test --build ${RPCNET_BUILD:-build/release} ${0#"$PWD"/} ${1@Q}${program_arguments[*]:+ -- ${program_arguments[*]@Q}}"
+  echo "# repeat: ${settings}tools/test --build ${RPCNET_BUILD:-build/release} ${0#"$PWD"/}$check${program_arguments[*]:+ -- ${program_arguments[*]@Q}}"
 }
 
 # is_wanted NAME: true if tools/test has asked for all checks, or for this one. A name is wanted only once.
@@ -68,6 +71,7 @@ verdict() {
     sed 's/^/  | /' "$log" 2>/dev/null | tail -n 30
     keep_evidence "$1"
   fi
+  told_checks[$1]=1
   [ $last_check = 0 ] || exit $((failures > 0))
 }
 
