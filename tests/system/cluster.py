@@ -57,7 +57,8 @@ def three(world):
 
 def director(world, workers, grace="60s", **route):
     routes = [{"method": "echo", "tags": {"role": "worker"}, "timeout": f"{timely(10)}s", **route}]
-    first = start(world, "director", role="director", director={"enabled": True, "routes": routes, "grace": grace})
+    handshakes = {} if TIMED else {"quic": {"handshake_timeout": "2m", "signature_timeout": "2m"}}  # a starved control signs late
+    first = start(world, "director", role="director", director={"enabled": True, "routes": routes, "grace": grace}, **handshakes)
     nodes = [start(world, f"w{i}", [first]) for i in range(workers)]
     until(lambda: len(workers_of(first)) == workers and first.total("pool", "conns_ready") >= workers, PATIENCE_S, "the director has its workers")
     return first, nodes
