@@ -33,9 +33,9 @@ start_node
 
 call() { in_peer "$build/tools/rpcnet-call" --ca "$work/tls/node.crt" 10.77.0.2:8080 "$@" 2>&1; }
 export PKG_CONFIG_PATH=$work/usr/lib/pkgconfig
-# install_part PART: installs the library for users' programs to $work/usr, as the quickstart says.
+# install_part PART [OPTION...]: installs the library for users' programs to $work/usr, as the quickstart says.
 install_part() {
-  { meson setup "$work/$1" . -Dparts="$1" --prefix="$work/usr" && meson install -C "$work/$1"; } >"$work/install" 2>&1 ||
+  { meson setup "$work/$1" . -Dparts="$1" "${@:2}" --prefix="$work/usr" && meson install -C "$work/$1"; } >"$work/install" 2>&1 ||
     tail -n 20 "$work/install"
 }
 
@@ -69,7 +69,7 @@ check 'directors can see that' within 2 is_worker True
 
 # ---- programs that call it, with librpcnet ----
 
-install_part client
+install_part client "-Doptimization=$(if_timed 2 0)" # optimising it takes most of this program's time
 # shellcheck disable=SC2046 # options
 cc examples/call.c -o "$work/call" $(pkg-config --cflags --libs rpcnet)
 cc examples/call.c -o "$work/call-static" -I"$work/usr/include" "$work/usr/lib/librpcnet.a" -lssl -lcrypto
