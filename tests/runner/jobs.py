@@ -110,10 +110,12 @@ def judge(result: Result, status: int) -> Result:
         result.passed, failed, result.skipped = map(int, lines[-1].split())
         result.failed = failed or result.failed  # the log of a failed test may have such lines too
         result.text = "".join(line + "\n" for line in lines[:-1])
+    if refusal := re.search(f"^ERROR: ({NO_CASE} .*)", result.text, re.M):  # of pytest
+        return result.fail(refusal[1])
     told = [line.partition(" ")[2] for line in lines if line.startswith(("ok ", "skip "))]
     for pattern in result.job.cases if status == 0 and not result.failed else ():
         if not any(is_about(line, pattern) for line in told):
-            return result.fail(f"{NO_CASE} {pattern!r}; the cases are {', '.join(line.partition(': ')[0] for line in NAME.findall(result.text))}")
+            return result.fail(f"{NO_CASE} {pattern!r}; the cases are {'; '.join(line.partition(': ')[0] for line in NAME.findall(result.text))}")
     if status != 0 and not result.failed:
         return result.fail(f"ended with {status}")
     if output is not Output.STATUS and result.passed + result.failed + result.skipped == 0:

@@ -15,8 +15,8 @@ from dataclasses import replace
 import named
 import plan
 import summary
-from jobs import SUMS, Job, Result, Run
-from request import Mistake, Request, parse, parse_commands
+from jobs import REPEAT, SUMS, Job, Result, Run
+from request import OF_QUICK, Mistake, Request, Wish, parse, parse_commands
 from schedule import in_order, run_all, with_needs
 from summary import LOGS, say, sums
 
@@ -29,15 +29,21 @@ def run_jobs(tests: Sequence[Job], set_up: Sequence[Job], lanes: int) -> list[Re
     runs: dict[str, Run] = {}
     results = []
 
+    def is_live(job: Job) -> bool:
+        return job.suite in ("", "quick", "long") or len(tests) == 1
+
     def show(name: str, line: str) -> None:
+        if command := REPEAT.match(line):  # at once, so that an interrupted run has it on record too
+            summary.add_failed(command[1])
+        if not is_live(runs[name].job):
+            return
         shown[name] = shown.get(name, 0) + len(line)
         if not SUMS.fullmatch(line.strip()) and not line.startswith("# left out: "):
             print(line, end="", flush=True)
 
     def start(job: Job) -> Run:
         say(f"{'running' if job.suite else 'setting up'} {job.name}")
-        live = job.suite in ("", "quick", "long") or len(tests) == 1
-        runs[job.name] = Run(job, LOGS, (lambda line: show(job.name, line)) if live else None)
+        runs[job.name] = Run(job, LOGS, lambda line: show(job.name, line))
         return runs[job.name]
 
     with contextlib.closing(run_all(jobs, lanes, start)) as coming:
@@ -80,7 +86,7 @@ def make_environment(request: Request) -> None:
 
 @contextlib.contextmanager
 def alone_in_the_tree() -> Iterator[None]:
-    LOGS.mkdir(parents=True, exist_ok=True)
+    (LOGS / "failed").mkdir(parents=True, exist_ok=True)  # a container would make it for root alone
     with (LOGS / "lock").open("w") as lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -97,35 +103,62 @@ def lane_count() -> int:
     return int(given) if given else min(3 * len(os.sched_getaffinity(0)), 12)
 
 
+def wishes_of(command: str) -> list[Wish]:
+    try:
+        return parse_commands([command]).wishes
+    except Mistake:
+        return []
+
+
 def still_failed(request: Request, before: Sequence[str], results: Sequence[Result]) -> list[str]:
-    """Suites and --failed begin the list anew. A named test changes only its own lines."""
+    """Suites and --failed begin the list anew, except for the failures of quick, which .ci/run leaves before its other suites.
+    A named test changes only its own lines."""
     passed = {r.job.repeat for r in results if not r.failed}
-    kept = [] if request.suites or request.failed else [
-        command for command in before if not any(wish.command() in passed for wish in parse_commands([command]).wishes)]
-    return [*kept, *summary.repeats(results)]
+    if request.failed or "quick" in request.suites:
+        before = []
+    elif request.suites:
+        before = [command for command in before if command.endswith(OF_QUICK)]
+    kept = [command for command in before if not passed & {wish.command() for wish in wishes_of(command)}]
+    return [*kept, *(command + OF_QUICK * (request.suites == ["quick"]) for command in summary.repeats(results))]
+
+
+def existing(commands: Sequence[str]) -> list[str]:
+    """Leaves out the commands whose tests have been removed since they failed."""
+    left = []
+    for command in commands:
+        try:
+            named.jobs_of(parse_commands([command]).wishes)
+            left.append(command)
+        except Mistake as why:
+            if isinstance(why, named.NoBuild):
+                raise
+            say(f"dropping `{command}` from {summary.FAILED}: {why}")
+    return left
 
 
 def run(request: Request) -> bool:
-    start, lanes, before = time.monotonic(), lane_count(), summary.read_failed()
-    if request.failed:
-        if not before:
-            say("no failure is on record")
-            return True
-        request = replace(parse_commands(before), rounds=request.rounds, failed=True)
-    elif not request.suites and not request.wishes and not request.listing:
+    start, lanes = time.monotonic(), lane_count()
+    if not request.suites and not request.wishes and not request.listing and not request.failed:
         request = replace(request, suites=list(plan.USUAL))
-    make_environment(request)
     if request.listing:
+        make_environment(request)
         print("\n".join(named.listing()))
         return True
-    tests, set_up = named.jobs_of(request.wishes)
-    whole = [job for job in plan.TESTS if job.suite in request.suites]
-    tests = whole + [job for job in tests if job.name not in {one.name for one in whole}]
     with alone_in_the_tree():
+        if request.failed:
+            summary.write_failed(commands := existing(summary.read_failed()))
+            if not commands:
+                say("no failure is on record")
+                return True
+            request = replace(parse_commands(commands), rounds=request.rounds, failed=True)
+        make_environment(request)
+        tests, set_up = named.jobs_of(request.wishes)
+        whole = [job for job in plan.TESTS if job.suite in request.suites]
+        tests = whole + [job for job in tests if job.name not in {one.name for one in whole}]
         strays = [path for path in plan.unplanned() if "system" in request.suites]
         results = [Result(plan.program("system", path, 0)).fail("it has no line in tests/runner/plan.py") for path in strays]
         results += run_rounds(tests, [*plan.SET_UP, *set_up], lanes, request.rounds)
-        summary.write_failed(still_failed(request, before, results))
+        summary.write_failed(still_failed(request, summary.read_failed(), results))
     if request.suites:
         summary.print_slowest(results)
     return summary.summarise(results, time.monotonic() - start)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import difflib
 import fnmatch
+import functools
 import json
 import os
 import shlex
@@ -16,6 +17,10 @@ from pathlib import Path
 import plan
 from jobs import Job, Output, Pace
 from request import BUILDS, Mistake, Wish
+
+
+class NoBuild(Mistake):
+    """Meson fails, so the names of its tests are not known."""
 
 
 @dataclass(frozen=True)
@@ -36,11 +41,12 @@ def from_root(path: str) -> str:
     return os.path.relpath(os.path.realpath(path))
 
 
+@functools.cache
 def meson_tests(build: str) -> list[MesonTest]:
     """Brings the lists of a build up to date, which compiles nothing, and reads them."""
     done = subprocess.run(["bash", "-euc", f"source tools/lib/env.sh; rn_build {build} build.ninja"], stderr=subprocess.PIPE, text=True, check=False)
     if done.returncode != 0:
-        raise Mistake(f"build/{build} cannot be set up:\n{done.stderr}")
+        raise NoBuild(f"build/{build} cannot be set up:\n{done.stderr}")
     return read_meson_tests(Path("build", build))
 
 
@@ -113,6 +119,8 @@ def meson_jobs(wish: Wish, known: Sequence[MesonTest]) -> tuple[list[Job], list[
         raise Mistake(f"there is no test {wish.name}" + (f"; similar are {', '.join(near)}" if near else "") + ". tools/test --list names all")
     cases = wish.cases
     if len(tests) > 1 and cases and (scenarios := [test for test in tests if any(fnmatch.fnmatchcase(test.name, f"*_{case}") for case in cases)]):
+        if wrong := [case for case in cases if not any(fnmatch.fnmatchcase(test.name, f"*_{case}") for test in tests)]:
+            raise Mistake(f"no scenario matches {wrong[0]!r}; the tests are {', '.join(test.name for test in tests)}")
         tests, cases = scenarios, ()
     elif len(tests) > 1:
         tests = [test for test in tests if test.suite != "long"] or tests
@@ -125,14 +133,14 @@ def meson_jobs(wish: Wish, known: Sequence[MesonTest]) -> tuple[list[Job], list[
     name = shlex.join((asked.name, *asked.cases)) + f" in {build}"
     command = ("tools/in-env", *plan.counted(build, f"named-{zlib.crc32(name.encode()):08x}", shlex.join(options)))
     return [Job(name, tests[0].suite, command, Pace.WAITS, 0, (set_up.name,), Output.SUMS,
-                env=environment(replace(wish, cases=cases)), repeat=replace(asked, build=build).command())], [set_up]
+                env={**environment(replace(wish, cases=cases)), "RPCNET_TEST_OPTIONS": shlex.join(wish.arguments or ())},
+                repeat=replace(asked, build=build).command())], [set_up]
 
 
 def jobs_of(wishes: Sequence[Wish]) -> tuple[list[Job], list[Job]]:
     """The jobs of the tests, and those of their builds."""
     tests: dict[str, Job] = {}
     set_up: dict[str, Job] = {}
-    known: dict[str, list[MesonTest]] = {}
     for wish in wishes:
         wish = replace(wish, name=from_root(wish.name)) if "/" in wish.name and os.path.exists(wish.name) else wish
         build = wish.build or "clang"
@@ -141,8 +149,7 @@ def jobs_of(wishes: Sequence[Wish]) -> tuple[list[Job], list[Job]]:
                 raise Mistake(f"there is no build {build}: name {', '.join(BUILDS)}, or the directory of another one")
             more = program_jobs(wish, path)
         elif build in BUILDS:
-            known[build] = known.get(build) or meson_tests(build)
-            more = meson_jobs(wish, known[build])
+            more = meson_jobs(wish, meson_tests(build))
         else:
             raise Mistake(f"{wish.name} is no program of a suite, so --build must be one of {', '.join(BUILDS)}")
         tests |= {job.name: job for job in more[0]}

@@ -14,7 +14,6 @@ from request import Wish
 LIMIT_S = float(os.environ.get("RPCNET_TEST_TIMEOUT", 1800))
 LONG_LIMIT_S = float(os.environ.get("RPCNET_TEST_TIMEOUT", 7200))
 IMAGE = "rpcnet"
-BUILT = {"RPCNET_BUILD": "build/release"}
 # These judge what is shipped, so they have the release build also when they run alone.
 SHIPPED = ("tests/package/", "tests/kubernetes/", "tests/system/guard.sh", "tests/system/hardened.py", "tests/system/apps.sh")
 TOPOLOGIES = "the containers of docker/*.yml, which have fixed names"
@@ -30,6 +29,7 @@ SET_UP = [
     set_up("build/clang for quick", Pace.FIRST, "rn_build clang meson-test-prereq installed tests/system/dev_sessions", "ngtcp2"),
     set_up("build/clang", Pace.FIRST, "rn_build clang sdk/python/_native.abi3.so", "ngtcp2"),  # Python's module
     set_up("imitated card", Pace.FIRST, "rn_build clang programs tests/card/rpcnet-dataplane tests/card/rpcnet-port-test", "ngtcp2"),
+    set_up("last release", Pace.FIRST, "tests/released/build last >/dev/null || [ $? = 3 ]", "build/clang"),  # 3: no history, so the test skips
     set_up("benchmarks", Pace.FIRST, "rn_build release", "build/release"),
     # Without Docker there is no image, and the programs that need it skip.
     set_up("runtime", Pace.FIRST, "! docker info >/dev/null 2>&1 || rn_system runtime >/dev/null"),
@@ -56,17 +56,18 @@ def meson(suite: str, of_meson: str, build: str, pace: Pace, seconds: float, nam
                repeat=f"tools/test {suite}", **more)
 
 
-def program(suite: str, line: str, seconds: float, *needs: str, pace: Pace = Pace.WAITS, **more: Any) -> Job:
-    """A program that runs on this machine, and enters the build environment by itself."""
-    env = {**BUILT, "RPCNET_NEEDS": ",".join(needs), **({"RPCNET_IMAGE": IMAGE} if "image" in needs else {}), **({"RPCNET_CRATE_BUILT": "1"} if "crate" in needs else {})}
+def program(suite: str, line: str, seconds: float, *needs: str, pace: Pace = Pace.WAITS, build: str = "release", **more: Any) -> Job:
+    """A program that runs on this machine, and enters the build environment by itself. If it has another build than release, one of
+    its needs makes that."""
+    env = {"RPCNET_BUILD": f"build/{build}", "RPCNET_NEEDS": ",".join(needs), **({"RPCNET_IMAGE": IMAGE} if "image" in needs else {}), **({"RPCNET_CRATE_BUILT": "1"} if "crate" in needs else {})}
     if suite == "long":
         env["RPCNET_TIMED"] = "1"  # its jobs run alone, so they check claims about speed too
     more.setdefault("limit_s", 3 * LIMIT_S if pace is Pace.COMPUTES else LIMIT_S)  # such a job may wait for all others
-    if "image" in needs or line.startswith(SHIPPED):
-        more.setdefault("alone_in", "release")
+    if build != "release" or "image" in needs or line.startswith(SHIPPED):
+        more["alone_in"] = build
     path, *arguments = shlex.split(line)
-    again = Wish(path, (), tuple(arguments), "release", ("RPCNET_TIMED=1",) if suite == "long" else ())
-    return Job(line, suite, (path, *arguments), pace, seconds, ("build/release", *needs), env=env, repeat=again.command(), **more)
+    again = Wish(path, (), tuple(arguments), build, ("RPCNET_TIMED=1",) if suite == "long" else ())
+    return Job(line, suite, (path, *arguments), pace, seconds, ("build/release",) * (build == "release") + needs, env=env, repeat=again.command(), **more)
 
 
 def system(name: str, seconds: float, *needs: str, **more: Any) -> Job:
@@ -107,7 +108,7 @@ SYSTEM = [
     system("behaviours.py --services attach --callers c", 10, "build/clang"),
     system("block.sh", 10),
     system("capture.sh", 10),
-    replace(system("cards.py", 45, "imitated card"), env={"RPCNET_BUILD": "build/clang"}),
+    system("cards.py", 45, "imitated card", build="clang"),
     system("cache_lines.py", 5),
     system("certificates.sh", 10),
     system("client_context.py", 5),
@@ -121,7 +122,7 @@ SYSTEM = [
     system("director_faults.py --jobs 3", 15, "build/clang"),
     system("directors.py", 12),
     system("container.sh", 40, "image"),
-    system("dev.py", 10),
+    system("dev.py --jobs 2", 15, lanes=2),
     system("doctor.py", 20, pace=Pace.QUIET),
     system("documented.py", 100, "image", "build/clang", holds=TOPOLOGIES),
     system("dpdk.sh", 10),
@@ -144,6 +145,7 @@ SYSTEM = [
     system("local_calls.py", 10),
     system("long_jobs.py", 40, "build/clang"),
     system("metrics.sh", 20),
+    system("mixed_versions.py --release last '*_all_workers' items_new_director_old_worker_old_service", 30, "build/clang", "last release"),
     system("networks.py", 10),
     system("node.sh", 10),
     system("oversight.py", 20, "build/clang"),
@@ -184,6 +186,9 @@ SYSTEM = [
     system("pinning.py", 4),
     system("worker_lcores.py", 12),
     system("xdp.sh", 15, pace=Pace.QUIET),
+    program("system", "tests/package/units.sh archive", 90),
+    program("system", "tests/package/units.sh package", 90),
+    program("system", "tests/guest/one_card.sh", 90),
 ]
 
 INTEROP = [
@@ -216,7 +221,7 @@ LONG_PROGRAMS = [
     "tests/package/source.py",
     "tests/package/plain.py",
     "tests/package/surroundings.sh",
-    "tests/system/hardened.py --long",
+    "tests/system/hardened.py --long node_at_o2 crate",
     "tests/system/pinning.py --long",
     "tests/system/python_package.py --long",
     "tests/system/grpc_interop.py",
@@ -260,6 +265,7 @@ LONG_PROGRAMS = [
     "tests/system/udp.py --long",
     "tests/interop/udp.py --long",
     "tests/interop/versions.py",
+    "tests/system/mixed_versions.py --release last",
     "tests/system/mixed_versions.py",
     "tests/system/mixed_versions.py --92b97d6",
     "tests/interop/rolling.py",
@@ -271,7 +277,8 @@ LONG_PROGRAMS = [
     "tests/interop/rust_app.py --long git_url",
     "tests/interop/run --driver udp cluster forwarded",
     *(f"tests/system/{name}.py --long" for name in ("slow_links", "client_routine", "bad_workers", "networks", "random_routes", "path_mtu",
-                                                     "consumers", "reload", "resume", "doctor", "client_faults", "directors")),
+                                                     "reload", "resume", "doctor", "client_faults", "directors")),
+    "tests/system/consumers.py --long meson_wrap cmake_fetched",
     "tests/system/cluster.py --long",
     "tests/system/cluster_client.py --long",
     "tests/system/service_restarts.py --long calls_wait_for_the_service",

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 SUITES = ("quick", "unit", "sim", "fuzz", "tidy", "system", "interop", "long")
+OF_QUICK = "  # quick"  # in the list of failures, this ends the commands of that suite
 BUILDS = ("clang", "debug", "release")
 
 
@@ -42,7 +43,8 @@ class Request:
 
 
 def parse(words: Sequence[str]) -> Request:
-    """A word after the name of a test is one of its cases, unless it is a suite or the path of a file."""
+    """A word after the name of a test is one of its cases, unless it is a suite or the path of a file. A command that repeats a
+    case has --build, which no suite takes, so that case may have any name."""
     request, build, arguments = Request(), "", None
     rest = iter(words)
     for word in rest:
@@ -60,9 +62,11 @@ def parse(words: Sequence[str]) -> Request:
             build = (value if has_value else next(rest, "")).rstrip("/").removeprefix("build/")
             if not build:
                 raise Mistake(f"--build needs one of {', '.join(BUILDS)}")
-        elif word.startswith("-"):
+        elif not word:
+            raise Mistake("a name or a case is empty")
+        elif word.startswith("-") and " " not in word:
             raise Mistake(f"there is no option {word}. The options of a test program come after --")
-        elif word in SUITES:
+        elif word in SUITES and not (build and request.wishes):
             request.suites.append(word)
         elif request.wishes and not ("/" in word and Path(word).is_file()):
             request.wishes[-1] = replace(request.wishes[-1], cases=(*request.wishes[-1].cases, word))
@@ -85,7 +89,7 @@ def parse_commands(commands: Iterable[str]) -> Request:
     suites: dict[str, None] = {}
     cases: dict[Wish, list[tuple[str, ...]]] = {}
     for command in commands:
-        words = shlex.split(command)
+        words = shlex.split(command.removesuffix(OF_QUICK))
         at = words.index("tools/test")
         request = parse(words[at + 1:])
         suites |= dict.fromkeys(request.suites)

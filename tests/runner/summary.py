@@ -54,6 +54,11 @@ def repeats(results: Iterable[Result]) -> list[str]:
     return list(dict.fromkeys(command for r in results for command in r.repeats()))
 
 
+def add_failed(command: str) -> None:
+    with FAILED.open("a", encoding="utf-8") as file:
+        file.write(f"{command}\n")
+
+
 def write_failed(commands: Iterable[str]) -> None:
     FAILED.write_text("".join(f"{command}\n" for command in dict.fromkeys(commands)), encoding="utf-8")
 

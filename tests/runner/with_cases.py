@@ -21,7 +21,7 @@ class Choosing(unittest.TestLoader):
         for name in super().getTestCaseNames(testCaseClass):
             forms = name, name.removeprefix("test_"), testCaseClass.__name__
             is_chosen = any(fnmatch.fnmatchcase(form, pattern) for form in forms for pattern in patterns)
-            print(f"[ {'RUN     ' if is_chosen else 'LEFT OUT'} ] {name}", flush=True)
+            print(f"[ {'RUN     ' if is_chosen else 'LEFT OUT'} ] {' '.join(forms)}", flush=True)
             chosen += [name] * is_chosen
         return chosen
 

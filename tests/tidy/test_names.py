@@ -2,6 +2,8 @@
 """usage: test_names.py BUILD CMOCKA_PROGRAM
 
 Checks which tests, cases and build targets the command line of tools/test chooses."""
+import contextlib
+import io
 import os
 import subprocess
 import sys
@@ -67,7 +69,8 @@ class Names(unittest.TestCase):
 
     def test_a_mistake_says_what_is_allowed(self):
         for line, text in [("util_buckit", "similar are util_bucket"), ("--repeat 0 service", "from 1 up"), ("--repeat", "from 1 up"), ("service --long", "after --"),
-                           ("unit util_bucket", "tools/test util_bucket"), ("--build fast service", "clang, debug, release"), ("--failed unit", "by itself")]:
+                           ("unit util_bucket", "tools/test util_bucket"), ("--build fast service", "clang, debug, release"), ("--failed unit", "by itself"),
+                           ("sim_rpc loss nosuch", "no scenario matches 'nosuch'")]:
             with self.assertRaisesRegex(Mistake, text):
                 chosen(line)
 
@@ -78,12 +81,26 @@ class Failed(unittest.TestCase):
                                   "RPCNET_TIMED=1 tools/test b.sh one", "RPCNET_TIMED=1 tools/test b.sh", "tools/test sim"])
         self.assertEqual(request, Request(["sim"], [Wish("a.py", ("x y", "z"), ("--long",), "release"), Wish("b.sh", env=("RPCNET_TIMED=1",))]))
 
+    def test_a_case_may_look_like_a_suite_or_an_option(self):
+        self.assertEqual(parse(["--build", "clang", "a.sh", "long", "--wait is refused"]).wishes[0].cases, ("long", "--wait is refused"))
+        self.assertEqual(parse(["tests/system/node.sh", "unit"]).suites, ["unit"])
+
+    def test_a_test_that_is_gone_does_not_block_the_others(self):
+        with mock.patch.object(named, "meson_tests", lambda _: KNOWN), contextlib.redirect_stdout(io.StringIO()) as out:
+            self.assertEqual(main.existing(["tools/test tests/system/gone.py", "tools/test --wrong", "tools/test service"]), ["tools/test service"])
+        self.assertIn("tests/system/gone.py", out.getvalue())
+
     def test_a_named_test_takes_only_its_own_line_off_the_list(self):
         before = ["tools/test --build build/release tests/system/service.sh 'x'", "tools/test --build build/release tests/system/node.sh y"]
         request = parse("--build release service x".split())
         passed = [Result(chosen(request)[0][0], passed=1)]
         self.assertEqual(main.still_failed(request, before, passed), before[1:])
         self.assertEqual(main.still_failed(parse(["system"]), before, passed), [])
+
+    def test_the_failures_of_quick_outlast_the_other_suites(self):
+        before = main.still_failed(parse(["quick"]), [], [Result(plan.QUICK[0]).fail("why")])
+        self.assertEqual(parse_commands(main.still_failed(parse(["system"]), before, [])).suites, ["quick"])
+        self.assertEqual(main.still_failed(parse(["quick"]), before, []), [])
 
 
 class Cases(unittest.TestCase):
@@ -99,7 +116,7 @@ class Cases(unittest.TestCase):
         self.assertEqual(self.printed("nothing", program), ([], len(every)))
 
     def test_only_the_chosen_cases_of_unittest_run(self):
-        self.assertEqual(self.printed("silence_fails", sys.executable, "tests/tidy/test_runner.py")[0], ["test_silence_fails"])
+        self.assertEqual(self.printed("silence_fails", sys.executable, "tests/tidy/test_runner.py")[0], ["test_silence_fails silence_fails Verdicts"])
 
 
 if __name__ == "__main__":

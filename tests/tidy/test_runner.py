@@ -75,11 +75,12 @@ class Verdicts(InDirectory):
         script = "echo ok one: more; echo 'skip two[udp]: why'; echo '# left out: three'"
         self.assertEqual(self.judged(job("a", script, cases=("one", "two", "o?e")))[:3], (1, 0, 1))
         for wrong in "on", "three":
-            self.assertEqual(self.judged(job("a", script, cases=(wrong,)))[3], [f"not ok a: no case matches {wrong!r}; the cases are one, two[udp], three"])
+            self.assertEqual(self.judged(job("a", script, cases=(wrong,)))[3], [f"not ok a: no case matches {wrong!r}; the cases are one; two[udp]; three"])
 
     def test_a_failure_has_the_command_of_its_case_or_else_of_its_job(self):
         told = "echo not ok x: why; echo '# repeat: tools/test a x'"
         for script, limit_s, wanted in [("echo ok x", None, []), (told, None, ["tools/test a x"]), ("echo ok x; exit 3", None, ["tools/test a"]),
+                                        ("echo ERROR: no case matches x; exit 4", None, []),
                                         (f"{told}; sleep 600", 2, ["tools/test a x", "tools/test a"])]:
             self.assertEqual(self.results(job("a", script, repeat="tools/test a", limit_s=limit_s))["a"].repeats(), wanted)
 

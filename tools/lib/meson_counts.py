@@ -5,10 +5,11 @@ usage: meson_counts.py LOG.json STATUS   (STATUS: what meson test ended with)
 
 Prints a line for each test that failed, with the command that repeats it, and for each test that was
 skipped, with its reason, then "PASSED FAILED SKIPPED". A cmocka program counts as its cases, any other
-as one. If RPCNET_CASES chooses cases, it is a failure that none has run.
+as one. If RPCNET_CASES chooses cases, it is a failure that one of them has not run.
 
 example: meson_counts.py build/debug/meson-logs/unit.json 0
 """
+import fnmatch
 import json
 import os
 import re
@@ -17,7 +18,7 @@ import sys
 
 FAILED_CASE = re.compile(r"^\[  FAILED  \] (?!.*\d+ test\(s\))(?:.*: )?(\S+)", re.M)
 FAILED_UNITTEST = re.compile(r"^(?:FAIL|ERROR): (test\w+) \(", re.M)
-LEFT_OUT = re.compile(r"^\[ LEFT OUT \] (.*)", re.M)
+LISTED = re.compile(r"^\[ (RUN     |LEFT OUT) \] (.*)", re.M)
 CASES = re.compile(r"^\[  (PASSED|FAILED|SKIPPED)\s*\] (?:.*: )?(\d+) test\(s\)", re.M)
 
 
@@ -53,10 +54,11 @@ def failed_cases(record):
 
 def repeat(record, build):
     """The command that runs the failed cases again. Meson names a test "PROJECT:SUITE+SUITE / NAME"."""
+    options = os.environ.get("RPCNET_TEST_OPTIONS")
     suites, _, name = record["name"].rpartition(" / ")
     text = record.get("stdout", "") + "\n" + record.get("stderr", "")
     cases = sorted({*FAILED_CASE.findall(text), *FAILED_UNITTEST.findall(text)} - {"ERROR"})
-    return shlex.join(["tools/test", "--build", build, f"{suites.split(':')[-1].split('+')[0]}:{name}", *cases])
+    return shlex.join(["tools/test", "--build", build, f"{suites.split(':')[-1].split('+')[0]}:{name}", *cases]) + (f" -- {options}" if options else "")
 
 
 def main():
@@ -70,11 +72,13 @@ def main():
     except FileNotFoundError:
         records = []
     if os.environ.get("RPCNET_CASES") and records:
-        texts = [record.get("stdout", "") for record in records]
+        listed = LISTED.findall("\n".join(record.get("stdout", "") for record in records))
+        ran = [form for how, name in listed if how != "LEFT OUT" for form in name.split()]
+        wrong = [pattern for pattern in os.environ["RPCNET_CASES"].splitlines() if not fnmatch.filter(ran, pattern)]
         records = [record for record in records if "[ RUN      ]" in record.get("stdout", "") or record["returncode"] not in (0, 5)]  # 5: unittest had none
-        if not records:
-            names = ", ".join(LEFT_OUT.findall("\n".join(texts)))
-            print(f"not ok meson test: no case matches; {f'the cases are {names}' if names else 'this test has no cases'}\n0 1 0")
+        if wrong and all(record["returncode"] == 0 for record in records):
+            names = ", ".join(name.split()[0] for _, name in listed)
+            print(f"not ok meson test: no case matches {wrong[0]!r}; {f'the cases are {names}' if names else 'this test has no cases'}\n0 1 0")
             return 0
         sys.argv[2] = "0"  # each failure has a record
     for record in records:
