@@ -53,6 +53,7 @@ class Worker:
 def cluster(shared_world):
     packages = other_packages(HERE / "model_server/requirements.txt")
     sys.path.insert(0, str(packages))
+    sys.modules.pop("typing_extensions", None)  # pytest has loaded Debian's, which is too old for KServe
     os.environ.update(PYTHONPATH=str(packages), GRPC_ENABLE_FORK_SUPPORT="0")
     with TwoWorkers(shared_world, {"allow": ["inference.*"]}) as made:
         yield made
