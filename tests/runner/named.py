@@ -99,7 +99,8 @@ def program_jobs(wish: Wish, path: str) -> tuple[list[Job], list[Job]]:
             needs = [need for need in needs if need != "crate"]
         if build != "release":
             needs = [need for need in needs if need != "benchmarks"]
-        own = [building(build, ["suites"])] if build in BUILDS else []  # any other build is used as it is
+        is_made = "build/release" not in job.needs and build == job.alone_in  # by another of its needs
+        own = [building(build, ["suites"])] if build in BUILDS and not is_made else []  # any other build is used as it is
         left_out = ("RPCNET_TIMED", *(() if "crate" in needs else ("RPCNET_CRATE_BUILT",)))
         env = {name: value for name, value in job.env.items() if name not in left_out}
         env |= {"RPCNET_BUILD": build if "/" in build else f"build/{build}", **environment(wish)}

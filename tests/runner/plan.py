@@ -36,7 +36,8 @@ SET_UP = [
     set_up("image", Pace.FIRST, f"! docker info >/dev/null 2>&1 || RPCNET_BUILD=build/release tools/image {IMAGE}", "build/release", "runtime"),
     set_up("crate sources", Pace.FIRST, "tests/interop/run --fetch || true"),  # the build tries again, and reports
     set_up("crate", Pace.COMPUTES, "tests/interop/run --build", "crate sources"),
-    set_up("all of build/debug", Pace.COMPUTES, "rn_build debug meson-test-prereq programs", "ngtcp2"),
+    set_up("sanitized programs", Pace.COMPUTES, "rn_build debug programs tools/rpcnet-gen/rpcnet-gen", "ngtcp2"),
+    set_up("all of build/debug", Pace.COMPUTES, "rn_build debug meson-test-prereq", "sanitized programs"),
     set_up("all of build/clang", Pace.COMPUTES, "rn_build clang", "ngtcp2"),
 ]
 
@@ -102,6 +103,7 @@ SYSTEM = [
     system("abuse.py --driver udp replayed unknown_frame", 5, timed=True),
     system("apps.sh", 50),
     system("attach.py", 20, "build/clang"),
+    system("attach.py --sanitized", 45, "sanitized programs", "build/clang", build="debug"),
     system("bad_workers.py", 10),
     system("behaviours.py", 15, "build/clang"),
     system("behaviours.py --callers grpcio", 20, "build/clang"),
@@ -248,6 +250,7 @@ LONG_PROGRAMS = [
     *(f"tests/kubernetes/real.py {name}" for name in ("base", "service", "drains")),
     "tests/monitoring/page.py",
     "tests/monitoring/alerts.py",
+    "tests/fuzz/command.py",
     "tests/fuzz/seeded_bugs",
     "tests/system/kills.sh 200 200 50",
     "tests/system/upgrade.sh 20 100",
@@ -295,6 +298,8 @@ LONG_PROGRAMS = [
 LONG = [
     replace(meson("long", "sim", "clang", Pace.QUIET, 0), name="all seeds of sim in build/clang"),
     meson("long", "long", "clang", Pace.QUIET, 0),
+    *(program("long", f"tests/system/{name}.py --sanitized", 0, "sanitized programs", "build/clang", build="debug", pace=Pace.QUIET)
+      for name in ("gateway", "gateway_calls", "gateway_limits")),
     *(replace(program("long", line, 0, "benchmarks", "build/clang", "imitated card", "crate", pace=Pace.QUIET, limit_s=LONG_LIMIT_S), name=f"{line}, alone")
       for line in LONG_PROGRAMS),  # some are jobs of system too, and a name chooses the log
 ]
