@@ -1,16 +1,21 @@
 #!/usr/bin/env python3
-"""usage: tests/fuzz/command.py [Command.CASE]
+"""usage: tests/fuzz/command.py [CASE...]
 
 Tests tools/fuzz. The first run builds the target ops in build/fuzz, which takes some minutes.
 
-example: tests/fuzz/command.py Command.test_refuses_bad_words"""
+example: tests/fuzz/command.py test_refuses_bad_words"""
 import re
 import shlex
 import subprocess
+import sys
 import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/harness"))
+from cases import report  # noqa: E402
+from nodes import check  # noqa: E402
+
 CORPUS = ROOT / "tests/fuzz/corpus/ops"
 
 
@@ -63,5 +68,12 @@ class Command(unittest.TestCase):
             self.assertIn(complaint, fuzz(*words.split(), code=2))
 
 
+def passes(name):
+    result = Command(name).run()
+    check(result.wasSuccessful(), "".join(trace for _, trace in result.failures + result.errors))
+
+
 if __name__ == "__main__":
-    unittest.main()
+    if {"-h", "--help"} & set(sys.argv):
+        sys.exit(print(__doc__))
+    sys.exit(not all([report(name, passes, name) for name in sys.argv[1:] or unittest.defaultTestLoader.getTestCaseNames(Command)]))
