@@ -128,7 +128,7 @@ void rn_vhost_gate_open(const char *path, void (*on_peer)(bool is_there)) {
 static bool wraps(uint64_t at, uint64_t bytes) { return at + bytes < at; }
 
 /* DPDK gives up the old memory before it maps the new one, so the new mapping must not fail. Huge
- * pages are mapped whole. */
+ * pages are mapped whole, and DPDK 24.11.8 refuses a file that ends inside the last page. */
 static bool can_be_mapped(const struct region *r, int fd) {
   const uint64_t end = r->offset + r->bytes;
   struct stat st;
@@ -136,6 +136,8 @@ static bool can_be_mapped(const struct region *r, int fd) {
       wraps(r->user, r->bytes) || fstat(fd, &st) != 0 || (uint64_t)st.st_size < end)
     return false;
   const uint64_t page = (uint64_t)st.st_blksize, length = (end + page - 1) / page * page;
+  if ((uint64_t)st.st_size < length)
+    return false;
   void *map = mmap(NULL, length, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
   return map != MAP_FAILED && munmap(map, length) == 0;
 }

@@ -129,6 +129,8 @@ static void map_memory(const struct memory *m, const struct descriptors *d) {
     CHECK(r->bytes > 0 && ends_by(r->guest, r->bytes, UINT64_MAX) &&
           ends_by(r->user, r->bytes, UINT64_MAX));
     CHECK(fstat(d->fds[i], &st) == 0 && ends_by(r->offset, r->bytes, (uint64_t)st.st_size));
+    /* DPDK 24.11.8 wants the last page whole in the file. */
+    CHECK(r->offset + r->bytes <= (uint64_t)(st.st_size - st.st_size % st.st_blksize));
     void *map = mmap(NULL, r->offset + r->bytes, PROT_READ | PROT_WRITE, MAP_SHARED, d->fds[i], 0);
     CHECK(map != MAP_FAILED && munmap(map, r->offset + r->bytes) == 0);
   }
@@ -274,7 +276,7 @@ static int make_descriptor(enum kind kind) {
   if (kind == SOCKET)
     return socket(AF_UNIX, SOCK_STREAM, 0);
   const int fd = memfd_create("region", MFD_ALLOW_SEALING);
-  CHECK(ftruncate(fd, kind == SMALL_FILE ? 1 << 12 : 1 << 20) == 0);
+  CHECK(ftruncate(fd, kind == SMALL_FILE ? (1 << 12) + 100 : 1 << 20) == 0);
   CHECK(kind != SEALED_FILE || fcntl(fd, F_ADD_SEALS, F_SEAL_WRITE) == 0);
   return fd;
 }
