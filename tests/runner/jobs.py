@@ -15,7 +15,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from usage import Containers
+from containers import Containers
 
 GRACE_S = 20  # between SIGTERM and SIGKILL, for a program to remove its containers
 RESULT = re.compile(r"(ok|not ok|skip) ")
@@ -131,6 +131,7 @@ class Run:
         self.log = logs / (re.sub(r"[^\w.-]+", "_", job.name)[:200] + ".log")
         self.ended = threading.Event()
         self.stopped = threading.Event()
+        self.gives_way = True  # of a job that computes: other jobs run, and get the processor first
 
     def stop(self) -> None:
         """Makes result() return soon. Any thread."""
@@ -163,6 +164,8 @@ class Run:
         late = False
         while not late and not self.stopped.wait(0.1):
             containers.sample()
+            if self.job.pace is Pace.COMPUTES:
+                containers.set_idle(self.gives_way)
             pid, status, usage = os.wait4(process.pid, os.WNOHANG)
             if pid:
                 process.returncode, result.processor_seconds = os.waitstatus_to_exitcode(status), usage.ru_utime + usage.ru_stime

@@ -90,6 +90,9 @@ def run_all(jobs: Sequence[Job], lanes: int, start: Callable[[Job], Run]) -> Gen
                         threading.Thread(target=work, args=(running[job.name],)).start()
                 if not running:
                     raise ValueError(f"{waiting[0].name} needs a job that does not exist")
+                # Jobs that compute give way to our other jobs alone. A stranger's busy loop would starve them for ever.
+                for run in running.values():
+                    run.gives_way = any(other.job.pace is not Pace.COMPUTES for other in running.values())
                 result = results.get()
                 del running[result.job.name]
             (bad if result.failed else good).add(result.job.name)

@@ -9,6 +9,7 @@ import tempfile
 import unittest
 from dataclasses import replace
 from pathlib import Path
+from unittest import mock
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
@@ -140,6 +141,15 @@ class Order(InDirectory):
         self.assertFalse(may_start(job("a"), [quiet], [], 9))
         self.assertFalse(may_start(job("a"), [], [quiet], 9))
         self.assertTrue(may_start(job("a", pace=Pace.COMPUTES), [quiet], [], 9))
+
+    def test_computing_gives_way_only_while_other_jobs_run(self):
+        def set_idle(_, is_idle):
+            Path("idle" if is_idle else "usual").touch()
+
+        after = "until [ -e {} ]; do sleep 0.01; done; [ ! -e {} ] && echo ok a"
+        with mock.patch("containers.Containers.set_idle", set_idle):
+            got = self.results(job("waits", after.format("idle", "usual"), limit_s=120), job("computes", after.format("usual", "never"), Pace.COMPUTES, limit_s=120))
+        self.assertEqual([(r.passed, r.failed) for r in got.values()], [(1, 0), (1, 0)])
 
     def test_computing_starts_after_the_downloads(self):
         beside = set_up("download"), set_up("build", needs=("download",))
