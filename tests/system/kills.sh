@@ -155,8 +155,13 @@ sed -i 's/signature_timeout: 1m/signature_timeout: 3s/' "$work/node.yaml"
 ctl reload >/dev/null
 RN_PATIENCE_MS='' begin_calls
 kill -STOP "$(control)"
+# A signing thread goes on until the thread that takes the signal gets a core.
+# shellcheck disable=SC2317 # within calls it
+is_stopped() { ! grep -qv ') T ' /proc/"$1"/task/*/stat; }
+check "all threads of control are stopped" within 5 is_stopped "$(control)"
 begin=$(now_ms)
-refusals=$(for _ in {1..16}; do bench latency 2>&1 & done | grep -c CONNECTION_REFUSED)
+(for i in {1..16}; do bench latency >"$work/refused-$i" 2>&1 & done && wait)
+refusals=$(grep -l CONNECTION_REFUSED "$work"/refused-* | wc -l)
 took=$(($(now_ms) - begin))
 # More handshakes than signing_queue allows, and more requests than the ring to control holds: 256
 # slots, 128 requests every three seconds.
