@@ -16,6 +16,7 @@ import socket
 import struct
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
@@ -182,10 +183,20 @@ def a_slow_link_costs_other_clients_no_datagram(world: World) -> None:
         grows(node, "port.tx_bytes", 10_000_000)
         node.place.run("tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", "2mbit", "burst", "100k", "limit", "20m")
         with inside(node.place), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
+            answers, end = [], time.monotonic() + 3 * PATIENCE_S
+
             def answered() -> bool:
+                """The load can fill the socket of a starved node. The kernel then drops the question, and no answer is due."""
                 for _ in range(3):
                     s.sendto(ANY_VERSION, ("127.0.0.1", 8080))
-                    check(select.select([s], [], [], PATIENCE_S)[0] and s.recv(2000), "an answer over lo was dropped")
+                    while not select.select([s], [], [], 1)[0]:
+                        node.await_counters()
+                        if node.total("quic", "vn_sent") > len(answers):
+                            check(select.select([s], [], [], PATIENCE_S)[0], "an answer over lo was dropped")
+                        else:
+                            s.sendto(ANY_VERSION, ("127.0.0.1", 8080))
+                            check(time.monotonic() < end, "the node reads no question over lo")
+                    answers.append(s.recv(2000))
                 return node.total("port", "drop_stuck") > 0
 
             until(answered, PATIENCE_S, "the socket is crowded")
