@@ -3,14 +3,28 @@
 
 #include "topo/block_table.h"
 
-#define FADE_SHIFT 27U /* what a peer holds is halved every 134 ms */
-#define QUIET_NS   UINT64_C(1000000000)
+#define FADE_SHIFT  27U /* what a peer holds is halved every 134 ms */
+#define QUIET_NS    UINT64_C(1000000000)
+#define PROBES      16U
+#define PORT_STRIDE 633U /* spreads the ports of one host over the table */
 
 struct rn_send_share *rn_send_share_of(struct rn_send_shares *all, const uint64_t key[2],
-                                       const struct rn_addr *peer) {
+                                       const struct rn_addr *peer, uint64_t now_ns) {
   const uint64_t hash = rn_ip_mark(key, peer->family, rn_ip_number(peer->family, peer->ip),
                                    peer->family == 4 ? 32 : 128);
-  return &all->of[((hash >> 8U) + peer->port) % RN_SEND_SHARE_PEERS];
+  const uint64_t mark = (hash >> 8U) + ((uint64_t)peer->port * PORT_STRIDE);
+  struct rn_send_share *unused = NULL;
+  for (uint64_t i = 0; i < PROBES; i++) {
+    struct rn_send_share *s = &all->of[(mark + i) % RN_SEND_SHARE_PEERS];
+    if (s->peer == mark)
+      return s;
+    if (unused == NULL && (s->peer == 0 || now_ns - s->sent_ns >= QUIET_NS) && now_ns >= s->late_ns)
+      unused = s;
+  }
+  if (unused == NULL)
+    return &all->of[mark % RN_SEND_SHARE_PEERS];
+  *unused = (struct rn_send_share){ .peer = mark };
+  return unused;
 }
 
 static uint32_t less(uint32_t a, uint32_t b) { return a > b ? a - b : 0; }

@@ -24,8 +24,8 @@ struct rn_send_level {
   uint32_t used_bytes, cap_bytes;
 };
 
-/* Peers with the same hash have one share. */
 struct rn_send_share {
+  uint64_t peer; /* the hash of its address and port */
   uint64_t sent_ns;
   uint32_t held_bytes;  /* after its last send */
   uint32_t level_bytes; /* of the buffer, at that moment */
@@ -45,9 +45,10 @@ static inline uint32_t rn_send_common_room(struct rn_send_level l) {
   return l.used_bytes < l.cap_bytes / 2 ? l.cap_bytes / 2 - l.used_bytes : 0;
 }
 
-/* key: random, so that peers cannot choose their share. */
+/* The peer's own share. It joins another peer's share only if the 16 that it may take were all used
+ * in the last second. key: random, so that peers cannot choose their share. */
 struct rn_send_share *rn_send_share_of(struct rn_send_shares *all, const uint64_t key[2],
-                                       const struct rn_addr *peer);
+                                       const struct rn_addr *peer, uint64_t now_ns);
 
 /* How many datagrams of this size the peer may send now. A peer that has sent none for a second may
  * always try one. */

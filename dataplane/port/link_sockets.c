@@ -286,9 +286,9 @@ static struct rn_send_level level_of(int fd) {
   return (struct rn_send_level){ info[SK_MEMINFO_WMEM_ALLOC], info[SK_MEMINFO_SNDBUF] };
 }
 
-static struct rn_send_share *share_of_next(struct rn_link *l) {
+static struct rn_send_share *share_of_next(struct rn_link *l, uint64_t now_ns) {
   struct link_sockets *s = l->sockets;
-  return rn_send_share_of(&s->shares, l->initials.key, &s->batches[s->tx_done].path.remote);
+  return rn_send_share_of(&s->shares, l->initials.key, &s->batches[s->tx_done].path.remote, now_ns);
 }
 
 /* Sends as much of the next batch as its peer's share allows. False: that is nothing. */
@@ -296,7 +296,7 @@ __attribute__((noinline)) static bool send_share(struct rn_link *l, int fd,
                                                  struct rn_send_level level, uint64_t now_ns) {
   struct link_sockets *s = l->sockets;
   struct rn_sys_udp_batch *b = &s->batches[s->tx_done], part = *b;
-  struct rn_send_share *share = share_of_next(l);
+  struct rn_send_share *share = share_of_next(l, now_ns);
   const uint32_t allowed = rn_send_share_allows(share, level, b->seg_bytes, now_ns);
   if (allowed < b->segs) {
     part.segs = allowed;
@@ -349,7 +349,7 @@ static bool send_some(struct rn_link *l, uint64_t now_ns) {
 /* All peers wait behind the next batch. So it waits only briefly, and not at all if its peer has
  * lately waited in vain. */
 static bool next_may_wait(struct rn_link *l, uint64_t now_ns) {
-  struct rn_send_share *share = share_of_next(l);
+  struct rn_send_share *share = share_of_next(l, now_ns);
   if (now_ns < share->late_ns)
     return false;
   if (l->stuck_since_ns == 0)

@@ -59,3 +59,31 @@ TEST_WITH(peers_behind_a_slow_link_all_go_on_and_leave_room, half_full, NULL) {
   for (size_t i = 0; i < 16; i++)
     assert_true(sent[i] >= 10);
 }
+
+static struct rn_send_share *share_at(struct rn_send_shares *all, uint64_t key, uint8_t host,
+                                      uint16_t port, uint64_t now_ns) {
+  const struct rn_addr peer = { .family = 4, .ip = { 10, 0, 0, host }, .port = port };
+  return rn_send_share_of(all, (uint64_t[2]){ key, ~key }, &peer, now_ns);
+}
+
+/* Each key is another start of the node. */
+TEST(a_quick_peer_never_has_the_share_of_a_slow_one) {
+  static struct rn_send_shares all;
+  (void)state;
+  for (uint64_t key = 0; key < 1000; key++) {
+    all = (struct rn_send_shares){ 0 };
+    for (uint16_t slow = 0; slow < 64; slow++)
+      share_at(&all, key, 1, 40000 + slow, MS)->sent_ns = MS;
+    assert_int_equal(share_at(&all, key, 2, 8080, 2 * MS)->sent_ns, 0);
+    assert_int_equal(share_at(&all, key, 1, 40063, 2 * MS)->sent_ns, MS);
+  }
+}
+
+TEST(more_peers_than_shares_join_each_other_until_some_are_quiet) {
+  static struct rn_send_shares all;
+  (void)state;
+  for (uint16_t port = 0; port < 4 * RN_SEND_SHARE_PEERS; port++)
+    share_at(&all, 1, 1, port, MS)->sent_ns = MS;
+  assert_int_equal(share_at(&all, 1, 2, 8080, 1000 * MS)->sent_ns, MS);
+  assert_int_equal(share_at(&all, 1, 2, 8080, 1001 * MS)->sent_ns, 0);
+}
