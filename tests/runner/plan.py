@@ -126,7 +126,7 @@ SYSTEM = [
     system("container.sh", 40, "image"),
     system("dev.py --jobs 2", 15, lanes=2),
     system("doctor.py", 20, pace=Pace.QUIET),
-    system("documented.py", 100, "image", "build/clang", holds=TOPOLOGIES),
+    system("documented.py", 100, "image", "build/clang", "imitated card", holds=TOPOLOGIES),
     system("dpdk.sh", 10),
     system("filters.py", 10),
     system("grpc_servicers.py", 20, "build/clang"),

@@ -43,6 +43,7 @@ INSTEAD = (
     (r"(--duration |--seconds |--rounds |-max_total_time=|-- sleep )\d+", r"\g<1>1"),  # results do not matter here
     (r"(?m)^tools/demo$", r"\g<0> --seconds 1"),
     (r"tidy\.py all\b", "tidy.py text commands"),  # the suite tidy runs all
+    (r"rn_build clang'", "rn_build clang programs'"),  # tools/test quick builds all
     (r"(?m)^rpcnetctl drain$", r"\g<0>; systemctl restart rpcnet"),  # later blocks need the node
     (r"(\$PWD/)?\.\./|/path/to/", "$READER/"),  # files beside the clone
     (r"--network host\b", "--network container:my-host"),
@@ -276,7 +277,7 @@ def main(args):
         return 0 if with_docker("sh interop") else 1
     if os.environ.get("RPCNET_IMAGE") != "rpcnet":  # otherwise tools/test has made both
         subprocess.run(["tools/image"], env={"RPCNET_BUILD": "build/release", **os.environ}, check=True, stdout=subprocess.DEVNULL)
-        subprocess.run(["bash", "-c", "source tools/lib/env.sh; rn_build clang"], check=True)
+        subprocess.run(["bash", "-c", "source tools/lib/env.sh; rn_build clang programs"], check=True)
     machine = subprocess.Popen(["tools/in-env", "tests/system/documented.py"], env={**os.environ, "RPCNET_NATIVE": "0"})
     good = with_docker("sh")
     return 0 if machine.wait() == 0 and good else 1
