@@ -47,6 +47,7 @@
   X(short_buffers)    /* frames of more than 1400 bytes are lost */                                \
   X(chains)           /* it fills only 1024 bytes of each buffer */                                \
   X(one_queue)        /* all frames come to queue 0 */                                             \
+  X(sparse_key)       /* its hash key ignores the low bits of the source port, for two queues */   \
   X(stalls)           /* without rx_drop_en, a full queue stops all queues */                      \
   X(tx_stuck)         /* it takes frames until a queue is full, and sends none */                  \
   X(reset)            /* like tx_stuck, and receives nothing; ends when the card is opened anew */ \

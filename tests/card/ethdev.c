@@ -106,6 +106,8 @@ int wrap_rte_eth_dev_configure(uint16_t ethdev, uint16_t rx, uint16_t tx,
   c->conf = *conf;
   if (conf->rx_adv_conf.rss_conf.rss_key != NULL)
     memcpy(c->rss.key, conf->rx_adv_conf.rss_conf.rss_key, c->model->key_bytes);
+  if ((c->faults & CARD_sparse_key) != 0)
+    c->rss.key[13] = c->rss.key[37] = 0; /* IPv4 and IPv6 */
   c->queue_count = rx;
   c->mtu = (uint16_t)conf->rxmode.mtu;
   if ((c->faults & CARD_mtu_by_call) != 0)

@@ -45,7 +45,7 @@ NAMED = {
     "no_link": ("link", "not up", None),
 }
 # The node makes up for these on every card.
-HARMLESS = ["no_interrupts", "shared_vector", "no_mac", "untrusted", "list_ends_groups", "chains", "stalls"]
+HARMLESS = ["no_interrupts", "shared_vector", "no_mac", "untrusted", "list_ends_groups", "chains", "stalls", "sparse_key"]
 
 
 def card_in(world, model="igb", faults=(), mtu=9000, **port):

@@ -172,6 +172,13 @@ struct rn_addr rn_trial_link_local(const struct rn_trial *t, const struct rn_sid
   return a;
 }
 
+/* A card's hash is linear in the bits of the port, so one key in 128 gives all of 128 consecutive
+ * ports the same of two queues. This permutation varies all bits, as the ports of clients do. */
+static uint16_t port_of_flow(uint32_t flow) {
+  const uint32_t mask = UINT16_MAX - FIRST_FLOW, mixed = (flow * 0x4f1bU) & mask;
+  return (uint16_t)(FIRST_FLOW + (((mixed ^ (mixed >> 7U)) * 0x2d35U) & mask));
+}
+
 static struct rn_path path_of(const struct rn_trial *t, const struct rn_ask *ask) {
   /* No machine forwards a datagram for all nodes of the link, or answers it with an error. */
   static const struct rn_addr all_nodes[] = { { .family = 4, .ip = { 224, 0, 0, 1 } },
@@ -183,7 +190,7 @@ static struct rn_path path_of(const struct rn_trial *t, const struct rn_ask *ask
     .local = ask->way == RN_WAY_FROM_PEER ? rn_trial_link_local(t, side) : side->ours,
     .remote = ask->way == RN_WAY_TO_PEER ? all_nodes[side->ours.family == 6] : side->ours
   };
-  path.local.port = (uint16_t)(FIRST_FLOW + ask->flow);
+  path.local.port = port_of_flow(ask->flow);
   path.remote.port = ask->way == RN_WAY_TO_PEER ? PORT_DISCARD : t->nif->udp_port;
   return path;
 }
