@@ -1,15 +1,17 @@
 /* lib/wait/limit.c */
 #include "wait/limit.h"
 
-#define MISSES_SURE   4u
-#define MISSES_AFTER  8u  /* in a row, beside calls that pass the queue */
-#define SPELL_BUDGETS 16u /* after this many deadlines without an answer, a limit is worth a try */
-#define CUTS_MOST     2u
-#define SAMPLES_BASE  6u /* the first calls under a limit show the base */
-#define SAMPLES_MOST  16u
-#define STEP          (RN_LIMIT_ONE / 16)
-#define HIDDEN_PART   8u
-#define CALM_NS       UINT64_C(2000000000)
+#define MISSES_SURE    4u
+#define MISSES_AFTER   8u  /* in a row, beside calls that pass the queue */
+#define SPELL_BUDGETS  16u /* after this many deadlines without an answer, a limit is worth a try */
+#define SILENT_ANSWERS 4U
+#define CUTS_MOST      2u
+#define SAMPLES_BASE   6u /* the first calls under a limit show the base */
+#define SAMPLES_MOST   16u
+#define STEP           (RN_LIMIT_ONE / 16)
+#define PROVEN_PART    3U
+#define HIDDEN_PART    8u
+#define CALM_NS        UINT64_C(2000000000)
 
 uint32_t rn_limit_room(struct rn_limit *l, uint32_t running, uint64_t now_ns) {
   const uint32_t most = l->most / RN_LIMIT_ONE;
@@ -55,6 +57,23 @@ static void follow_long(struct rn_limit *l, uint32_t among, uint64_t took_ns) {
  * that pass the queue need room under the limit, though. */
 static bool is_bold(const struct rn_limit *l) { return l->is_alone || l->ignores_until_ns != 0; }
 
+static bool has_history(const struct rn_limit *l, uint64_t budget_ns) {
+  return l->usual.to_ns - l->usual.first_ns > budget_ns + budget_ns / 2;
+}
+
+/* The time between two answers while the service was well. */
+static uint64_t usual_gap_ns(const struct rn_limit *l) {
+  return (l->usual.to_ns - l->usual.from_ns) / (l->usual.answers + 1) + 1;
+}
+
+/* Whether calls are quick again, and the service has shown that it can finish more than the limit
+ * in that time. So the limit after a slow spell rises as fast as it fell. */
+static bool is_below_proven(const struct rn_limit *l) {
+  const uint64_t quick_ns = l->budget_ns / PROVEN_PART;
+  return l->took_ns <= quick_ns && l->ignores_until_ns == 0 && has_history(l, l->budget_ns) &&
+         l->most < quick_ns * RN_LIMIT_ONE / usual_gap_ns(l);
+}
+
 /* Each call moves the limit by a part of a call, so a round of calls moves it by that part. */
 static void follow(struct rn_limit *l, uint32_t among, uint64_t took_ns) {
   const uint32_t least = least_of(l);
@@ -68,7 +87,9 @@ static void follow(struct rn_limit *l, uint32_t among, uint64_t took_ns) {
     l->base_ns = (63 * l->base_ns + l->took_ns) / 64;
   const uint32_t part = is_bold(l) ? HIDDEN_PART : 2 * HIDDEN_PART;
   const uint64_t spare_ns = l->budget_ns > l->base_ns ? (l->budget_ns - l->base_ns) / part : 0;
-  if (spare_ns > 0 && 9 * l->base_ns > 4 * l->budget_ns)
+  if (is_below_proven(l))
+    l->most += RN_LIMIT_ONE / 2;
+  else if (spare_ns > 0 && 9 * l->base_ns > 4 * l->budget_ns)
     follow_long(l, among, took_ns);
   else if (l->took_ns > l->base_ns + spare_ns)
     l->most = l->most > least + STEP ? l->most - STEP : least;
@@ -128,6 +149,13 @@ static bool follows_slow_answers(const struct rn_limit *l, uint32_t among, uint6
          l->last.passed > 0 && l->last.among > 1 && among >= l->last.among * 3 / 4;
 }
 
+/* Whether the call began before the end of a silence in which, at their present rate, several
+ * answers would have come. */
+static bool began_in_spell(const struct rn_limit *l, uint64_t placed_ns, uint64_t now_ns) {
+  return placed_ns < l->silence.to_ns && l->silence.length_ns > l->budget_ns / 4 &&
+         l->silence.length_ns * l->silence.answers >= SILENT_ANSWERS * (now_ns - l->silence.to_ns);
+}
+
 /* Counts a miss. In a slow spell, calls miss their deadlines no faster than they were answered
  * before. One burst of calls shows nothing either: a limit would come too late for it. */
 static bool shows_overload(struct rn_limit *l, uint64_t budget_ns, uint64_t now_ns) {
@@ -136,9 +164,8 @@ static bool shows_overload(struct rn_limit *l, uint64_t budget_ns, uint64_t now_
     l->budget_ns = budget_ns;
   if (l->misses++ == 0)
     l->missed_ns = now_ns;
-  const uint64_t lasted_ns = now_ns - l->missed_ns, span_ns = l->usual.to_ns - l->usual.from_ns;
-  const bool has_history = l->usual.to_ns - l->usual.first_ns > budget_ns + budget_ns / 2;
-  const uint64_t usual = has_history ? lasted_ns / (span_ns / (l->usual.answers + 1) + 1) + 1 : 0;
+  const uint64_t lasted_ns = now_ns - l->missed_ns;
+  const uint64_t usual = has_history(l, budget_ns) ? lasted_ns / usual_gap_ns(l) + 1 : 0;
   const uint64_t more = l->misses > usual ? l->misses - usual : 0;
   /* Chance hardly brings four standard deviations. */
   return l->misses >= MISSES_SURE && lasted_ns >= budget_ns / 16 &&
@@ -162,7 +189,8 @@ void rn_limit_missed(struct rn_limit *l, struct rn_limit_sample s, uint64_t budg
   if ((shows_overload(l, budget_ns, now_ns) && is_crowded && s.job_ns >= budget_ns / 16) ||
       (l->elsewhere != 0 && !has_tried)) {
     l->ignores_until_ns = 0;
-  } else if (follows_slow_answers(l, s.among, budget_ns) && ++l->last.misses >= MISSES_AFTER) {
+  } else if (follows_slow_answers(l, s.among, budget_ns) &&
+             !began_in_spell(l, s.placed_ns, now_ns) && ++l->last.misses >= MISSES_AFTER) {
     l->ignores_until_ns = now_ns + CALM_NS + 2 * budget_ns;
     l->quick = l->last.among * (RN_LIMIT_ONE / 3);
   } else {

@@ -9,7 +9,11 @@
  *
  * Some calls of a method may pass that queue, such as the hits of a cache. They are quick among any
  * number of calls. The queue then shows when the other answers slow down to the deadline, and stop.
- * The limit that follows takes no notice of the quick calls.
+ * The limit that follows takes no notice of the quick calls. At the end of a slow spell quick calls
+ * also pass late ones, but they follow a silence, and the late calls began in it.
+ *
+ * A slow spell can pass for an overload by chance. So once calls are quick again, the limit rises at
+ * once to the number of calls that the service used to finish in a third of their deadline.
  *
  * Each lcore has a limit of its own. While one is met, a single late call gives another lcore one.
  *
@@ -50,6 +54,11 @@ struct rn_limit {
     uint32_t among;
     uint32_t misses, passed; /* since then */
   } last;
+  struct { /* without a limit: the longest recent time without any answer */
+    uint64_t length_ns, to_ns;
+    uint64_t answered_ns; /* of the last answer */
+    uint32_t answers;     /* since to_ns */
+  } silence;
   uint64_t ignores_until_ns; /* the limit ignores calls that pass; each other answer renews this */
 };
 
@@ -93,6 +102,14 @@ static inline void rn_limit_answered(struct rn_limit *l, struct rn_limit_sample 
   }
   const uint64_t took_ns = now_ns - s.placed_ns;
   l->last.passed++;
+  if (now_ns - l->silence.answered_ns >= l->silence.length_ns ||
+      now_ns - l->silence.to_ns > 4 * l->silence.length_ns) {
+    l->silence.length_ns = l->silence.answered_ns != 0 ? now_ns - l->silence.answered_ns : 0;
+    l->silence.to_ns = now_ns;
+    l->silence.answers = 0;
+  }
+  l->silence.answered_ns = now_ns;
+  l->silence.answers++;
   if (RN_LIMIT_QUICKER * took_ns >= l->last.took_ns || now_ns > l->last.stale_ns) {
     l->last.took_ns = took_ns;
     l->last.stale_ns = now_ns + 8 * took_ns;
