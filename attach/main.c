@@ -91,8 +91,10 @@ static bool follow_server(struct program *p, uint64_t now_ns) {
 static bool drain(struct program *p, uint64_t now_ns) {
   if (p->drain_end_ns == 0) {
     p->drain_end_ns = now_ns + p->options.drain_ns;
-    rn_at_node_detach(&p->node);
-    rn_info("drains; calls in progress: %zu", p->relay.call_count);
+    rn_at_node_drain(&p->node);
+    rn_info("drains; calls in progress: %zu. --drain-timeout limits the wait, and the same signal "
+            "again ends it",
+            p->relay.call_count);
   }
   return p->node.app_count > 0 && now_ns < p->drain_end_ns;
 }

@@ -91,6 +91,12 @@ void rn_at_node_detach(struct rn_at_node *n) {
   n->is_attached = false;
 }
 
+void rn_at_node_drain(struct rn_at_node *n) {
+  if (n->is_attached)
+    rpcnet_app_drain(n->apps[n->app_count - 1]);
+  n->is_attached = false;
+}
+
 void rn_at_node_process(struct rn_at_node *n) {
   for (size_t i = n->app_count; i > 0; i--) {
     if (rpcnet_app_process(n->apps[i - 1], TURN_MESSAGES) < 0)

@@ -25,6 +25,9 @@ bool rn_at_node_attach(struct rn_at_node *n, const struct rn_at_methods *methods
 /* Takes no new calls. Those in progress go on. */
 void rn_at_node_detach(struct rn_at_node *n);
 
+/* The same, but takes the calls that have nowhere else to go, as rpcnet_app_drain does. */
+void rn_at_node_drain(struct rn_at_node *n);
+
 /* Runs the handlers, and closes the attachments that have drained. */
 void rn_at_node_process(struct rn_at_node *n);
 

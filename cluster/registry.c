@@ -284,6 +284,7 @@ static uint32_t collect(struct rn_registry *r, uint32_t route, const struct rn_m
                   .weight = r->candidates[i].weight,
                   .slot = k->slot,
                   .flags = state == RN_SWIM_ALIVE ? 0 : RN_BAL_EJECTED,
+                  .digest = rn_worker_digest(&member->about->tags),
                   .offer = rn_worker_offer(&member->about->tags) },
       .id = member->about->id,
       .id_len = member->about->id_len,

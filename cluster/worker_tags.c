@@ -55,6 +55,22 @@ struct rn_offer rn_worker_offer(const struct rn_tags *t) {
   return rn_offer_read(v.p, v.len);
 }
 
+uint32_t rn_worker_digest(const struct rn_tags *t) {
+  static const char digits[16] = { '0', '1', '2', '3', '4', '5', '6', '7',
+                                   '8', '9', 'a', 'b', 'c', 'd', 'e', 'f' };
+  struct rn_bin_str v;
+  uint32_t digest = 0;
+  if (!get(t, RN_DIGEST_TAG, &v) || v.len != 8)
+    return 0;
+  for (size_t i = 0; i < v.len; i++) {
+    const char *digit = memchr(digits, v.p[i], sizeof(digits));
+    if (digit == NULL)
+      return 0;
+    digest = digest << 4U | (uint32_t)(digit - digits);
+  }
+  return digest;
+}
+
 uint64_t rn_worker_zone(const struct rn_tags *t) {
   struct rn_bin_str v;
   return get(t, "zone", &v) && v.len > 0 ? rn_bal_key(v.p, v.len) : 0;

@@ -17,6 +17,8 @@
 #define RN_TERMS_TAG "rpcnet.terms"
 /* The seconds that the node's services need to drain, if that is more than a node gives anyway. */
 #define RN_DRAIN_TAG "rpcnet.drain"
+/* Eight hex digits that differ between workers whose methods differ in a name, a kind or a mark. */
+#define RN_DIGEST_TAG "rpcnet.digest"
 
 /* True if RN_DIRECTOR_TAG is there, whatever its value. */
 bool rn_tags_director(const struct rn_tags *t);
@@ -33,6 +35,9 @@ uint32_t rn_worker_drain_s(const struct rn_tags *t);
 
 /* What the tag RN_OFFER_TAG says; all zeros without it. */
 struct rn_offer rn_worker_offer(const struct rn_tags *t);
+
+/* The number of RN_DIGEST_TAG; 0 without it, or if it is no such number. */
+uint32_t rn_worker_digest(const struct rn_tags *t);
 
 /* A number for the tag "zone"; 0 without it. */
 uint64_t rn_worker_zone(const struct rn_tags *t);

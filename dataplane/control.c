@@ -4,6 +4,7 @@
 #include "quic/close_text.h"
 #include "quic/overdue.h"
 #include "quic/crypto/secret.h"
+#include "rpc/drain.h"
 #include "util/err.h"
 
 #include <string.h>
@@ -128,6 +129,7 @@ static bool handle_own(struct rn_lcore *lc, const struct rn_msg *m) {
     return true;
   case RN_MSG_CTL_DRAIN:
     rn_rpc_server_drain(lc->rpc);
+    rn_rpc_server_drain_within(lc->rpc, m->ctl_drain.left_ns);
     rn_quic_drain(lc->quic);
     return true;
   case RN_MSG_CONNS:

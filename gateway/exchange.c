@@ -282,9 +282,11 @@ static bool fill_context(struct rn_gw_exchange *x, uint64_t otherwise_ns, struct
     return false;
   }
   const uint64_t left_ns = x->deadline_ns != UINT64_MAX ? x->deadline_ns - now_ns : otherwise_ns;
+  const uint32_t left_ms = (uint32_t)((left_ns + RN_NS_PER_MS - 1) / RN_NS_PER_MS);
   *o = (struct rpcnet_call_options){
     RPCNET_SIZE(*o),
-    .timeout_ms = (uint32_t)((left_ns + RN_NS_PER_MS - 1) / RN_NS_PER_MS),
+    .timeout_ms = r->timeout_ms != RN_HTTP_NO_TIMEOUT ? left_ms : 0,
+    .limit_ms = left_ms,
     .hash_key = r->hash_key,
     .hash_key_len = r->hash_key_bytes,
     .trace = &r->trace,
@@ -353,10 +355,10 @@ void rn_gw_exchange_call(struct rn_gw_exchange *x, const char *method,
   if (!fill_context(x, x->is_patient ? DAY_MS * RN_NS_PER_MS : x->loop->options->timeout_ns,
                     &context))
     return;
-  if (x->is_health && context.options.timeout_ms > RN_GW_READY_MS)
+  if (x->is_health && context.options.limit_ms > RN_GW_READY_MS)
     context.options.timeout_ms = RN_GW_READY_MS;
   if (!x->is_health && x->deadline_ns == UINT64_MAX) /* all attempts share the time */
-    x->deadline_ns = rn_gw_now(x->loop) + context.options.timeout_ms * RN_NS_PER_MS;
+    x->deadline_ns = rn_gw_now(x->loop) + context.options.limit_ms * RN_NS_PER_MS;
   if (!lend(x, params.len)) {
     rn_gw_fail_for_memory(x);
     return;

@@ -76,6 +76,7 @@ struct rn_gw_exchange {
   size_t need; /* the length of the message that is coming, with its envelope; 0: not known */
   uint64_t awaited_ns, awaited_from;   /* when that began, and conn->received then; 0: none is */
   size_t wanted_bytes, admitted_bytes; /* uploads.h */
+  uint8_t method_cell;                 /* in rn_gw_uploads.method_bytes */
   struct rn_gw_flow flow;
 
   struct rn_gw_upstream *upstream;

@@ -1,16 +1,36 @@
 /* gateway/uploads.c */
 #include "gateway/uploads.h"
 
+#include <string.h>
+
 #include "gateway/exchange.h"
+#include "util/name_key.h"
+
+#define SEED UINT64_C(0x9e3779b97f4a7c15)
 
 /* A call in JSON keeps its text too, for another conversion. */
 static size_t copies_of(const struct rn_gw_exchange *x) {
   return x->form != NULL && x->form->codec == RN_HTTP_JSON ? 2 : 1;
 }
 
+static uint64_t *method_bytes(const struct rn_gw_exchange *x) {
+  return &x->loop->uploads.method_bytes[x->method_cell];
+}
+
+static uint64_t reserve_bytes(const struct rn_gw_exchange *x) {
+  return x->loop->budget.total_bytes / 8;
+}
+
+/* Whether the other methods hold at least twice as much as that of x. */
+static bool is_small(const struct rn_gw_exchange *x) {
+  return 3 * (*method_bytes(x) + x->wanted_bytes) <=
+         x->loop->uploads.admitted_bytes + x->wanted_bytes;
+}
+
 static bool fits(const struct rn_gw_exchange *x) {
   const uint64_t most = x->loop->budget.total_bytes / (x->conn->admitted_bytes == 0 ? 2 : 5);
-  return x->loop->uploads.admitted_bytes + x->wanted_bytes <= most;
+  return x->loop->uploads.admitted_bytes + x->wanted_bytes <=
+         most + (is_small(x) ? reserve_bytes(x) : 0);
 }
 
 static void admit(struct rn_gw_exchange *x) {
@@ -19,6 +39,7 @@ static void admit(struct rn_gw_exchange *x) {
   x->conn->admitted_bytes += x->admitted_bytes;
   x->conn->admitted_turn = ++u->turn;
   u->admitted_bytes += x->admitted_bytes;
+  *method_bytes(x) += x->admitted_bytes;
   rn_list_remove(&x->held_node);
   rn_gw_exchange_wake(x);
 }
@@ -28,6 +49,8 @@ void rn_gw_upload_hold(struct rn_gw_exchange *x, size_t bytes) {
   if (!rn_list_empty(&x->held_node))
     return;
   x->wanted_bytes = bytes * copies_of(x);
+  x->method_cell =
+      (uint8_t)(method_key(SEED, x->request->method, strlen(x->request->method), false) >> 32U);
   if (rn_list_empty(&u->held) && fits(x)) {
     admit(x);
     return;
@@ -47,11 +70,16 @@ void rn_gw_upload_release(struct rn_gw_exchange *x, size_t kept_bytes) {
   x->wanted_bytes = x->admitted_bytes;
   x->conn->admitted_bytes -= freed;
   u->admitted_bytes -= freed;
+  *method_bytes(x) -= freed;
   rn_list_remove(&x->held_node);
   u->has_news = true;
 }
 
-static bool goes_before(const struct rn_gw_conn *a, const struct rn_gw_conn *b) {
+static bool goes_before(const struct rn_gw_exchange *x, const struct rn_gw_exchange *y) {
+  const struct rn_gw_conn *a = x->conn, *b = y->conn;
+  const bool is_ahead = is_small(x) && fits(x);
+  if (is_ahead != (is_small(y) && fits(y)))
+    return is_ahead;
   return a->admitted_bytes != b->admitted_bytes ? a->admitted_bytes < b->admitted_bytes
                                                 : a->admitted_turn < b->admitted_turn;
 }
@@ -61,7 +89,7 @@ static struct rn_gw_exchange *next_in_turn(struct rn_gw_uploads *u) {
   struct rn_gw_exchange *found = NULL;
   for (struct rn_list *n = u->held.next; n != &u->held; n = n->next) {
     struct rn_gw_exchange *x = RN_LIST_ENTRY(n, struct rn_gw_exchange, held_node);
-    if (found == NULL || goes_before(x->conn, found->conn))
+    if (found == NULL || goes_before(x, found))
       found = x;
   }
   return found;

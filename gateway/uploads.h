@@ -3,7 +3,10 @@
  *
  * Admitted requests may fill a fifth of the loop's memory. The only one of a connection may go up
  * to half, so batches leave room for other clients. The rest is for windows and responses. Free
- * room goes to the connection that has least, and among equals to the one served longest ago. */
+ * room goes to the connection that has least, and among equals to the one served longest ago.
+ *
+ * Calls for a dead service keep their memory. So a method with little memory goes first, and may
+ * use a further eighth. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -11,14 +14,17 @@
 
 #include "util/list.h"
 
+#define RN_GW_UPLOAD_METHODS 256U /* methods with the same hash count as one */
+
 struct rn_gw_exchange;
 struct rn_gw_loop;
 
 struct rn_gw_uploads {
   struct rn_list held; /* exchanges, by their held_node */
   uint64_t admitted_bytes;
-  uint64_t turn; /* counts the admissions */
-  bool has_news; /* since rn_gw_uploads_admit last looked */
+  uint64_t method_bytes[RN_GW_UPLOAD_METHODS]; /* of these */
+  uint64_t turn;                               /* counts the admissions */
+  bool has_news;                               /* since rn_gw_uploads_admit last looked */
 };
 
 /* Holds x until its request of this length is admitted. x is then woken, with admitted_bytes set.

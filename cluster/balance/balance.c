@@ -91,9 +91,12 @@ int rn_bal_init(void *mem, uint32_t workers, const struct rn_bal_config *cfg, st
   b->turn_now = rn_rng_next(&b->rng);
   /* Not from rng: clients can see which workers it chooses. */
   b->method_seed = rn_bal_key((const char *)&seed, sizeof(seed));
+  b->name_seed = b->method_seed;
   *out = b;
   return RN_OK;
 }
+
+void rn_bal_name_seed(struct rn_bal *b, uint64_t seed) { b->name_seed = seed; }
 
 int rn_bal_configure(struct rn_bal *b, const struct rn_bal_config *cfg) {
   int err = config_check(cfg);
@@ -260,6 +263,11 @@ static void balance_renew(struct rn_bal *b, uint64_t now_ns) {
   b->dirty = false;
   if (b->cfg.strategy->changed != NULL)
     b->cfg.strategy->changed(b);
+}
+
+void balance_refresh(struct rn_bal *b, uint64_t now_ns) {
+  if (b->dirty)
+    balance_renew(b, now_ns);
 }
 
 static void leave_out(const struct rn_bal *b, struct rn_bal_set *s,
@@ -486,9 +494,9 @@ int rn_bal_pick(struct rn_bal *b, const struct rn_bal_ask *ask, struct rn_bal_ti
     set = without(b, ask->tried);
   if (set->count == 0 && ask->or_tried)
     set = &b->set;
-  const uint64_t key = ask->method != NULL ? method_key(b->method_seed, ask->method,
-                                                        ask->method_bytes, ask->streaming)
-                                           : 0;
+  const uint64_t key =
+      ask->method != NULL ? method_key(b->name_seed, ask->method, ask->method_bytes, ask->streaming)
+                          : 0;
   struct method *m = b->watching || b->offers_differ ? method_of_call(b, key, ask) : NULL;
   if (m != NULL)
     set = set_of_method(b, m, set, ask);
@@ -529,8 +537,8 @@ const struct rn_bal_worker *rn_bal_worker_of(const struct rn_bal *b,
 
 static void result(struct rn_bal *b, struct item *it, const struct rn_bal_ticket *t, bool good,
                    uint64_t now_ns) {
-  if (!good && b->dirty) /* b->out must be up to date */
-    balance_renew(b, now_ns);
+  if (!good) /* b->out must be up to date */
+    balance_refresh(b, now_ns);
   bool allowed = 2 * (b->out + 1) <= b->eligible;
   switch (rn_outlier_result(&it->outlier, &b->cfg.outlier, good, t->probe, allowed, now_ns)) {
   case RN_OUTLIER_NOTHING:
@@ -569,10 +577,11 @@ void rn_bal_answered(struct rn_bal *b, struct rn_bal_ticket *t, uint64_t now_ns)
 
 void rn_bal_replied(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_reply reply,
                     uint64_t now_ns) {
-  if (reply == RN_BAL_RESULT && t->version == b->version)
+  if (reply <= RN_BAL_BEGUN && !t->has_begun && t->version == b->version)
     b->items[t->idx].result_ns = now_ns - t->begin_ns;
-  if (b->watching || reply != RN_BAL_RESULT)
+  if (b->watching || reply > RN_BAL_BEGUN)
     method_replied(b, t, reply, now_ns);
+  t->has_begun |= reply == RN_BAL_BEGUN;
 }
 
 void rn_bal_done(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_outcome outcome,
@@ -589,8 +598,10 @@ void rn_bal_done(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_outcome 
   uint32_t idx = (uint32_t)(it - b->items);
   RN_ASSERT(it->open_count > 0);
   const bool bad = outcome == RN_BAL_BAD;
-  if (outcome == RN_BAL_LATE || (outcome == RN_BAL_GIVEN_UP && !t->answered))
+  if (rn_bal_is_silence(t, outcome))
     method_silent(b, t, now_ns);
+  else if (outcome == RN_BAL_GIVEN_UP && t->has_begun && b->watching)
+    method_replied(b, t, RN_BAL_RESULT, now_ns);
   else if (outcome == RN_BAL_CANCELLED && rn_load_sum(b->load, t->slot) == 0)
     method_reconsider(b, t, now_ns);
   if (t->method_probe)

@@ -38,6 +38,7 @@
 #include "cluster/balance/outlier.h"
 #include "cluster/balance/worker_set.h"
 #include "schema/strategy.h"
+#include "wait/outcomes.h"
 
 #define RN_BAL_TRIED_MAX   8u
 #define RN_BAL_DIVIDE_FROM 256u
@@ -120,12 +121,16 @@ struct rn_bal_ticket {
   bool may_be_slow : 1;
   bool probe : 1, method_probe : 1;
   bool answered : 1;
+  bool has_begun : 1; /* RN_BAL_BEGUN was told */
 };
 
 enum rn_bal_reply {
   RN_BAL_RESULT,
+  /* The first item of a stream. It counts as a result, unless the stream ends with an error. */
+  RN_BAL_BEGUN,
   RN_BAL_ERROR,          /* may be the right answer, or a sign that the worker is not well */
   RN_BAL_UNKNOWN_METHOD, /* the worker says that it lacks the call's method */
+  RN_BAL_SILENCE,        /* only for rn_bal_heard: rn_bal_is_silence */
 };
 
 /* What a worker says of itself with an answer. Any values are safe. */
@@ -198,8 +203,8 @@ const struct rn_bal_worker *rn_bal_worker_of(const struct rn_bal *b, const struc
 /* The first bytes of an answer have come. Use this for calls whose end says little about the
  * worker. Optional; only the first use for a ticket counts. */
 void rn_bal_answered(struct rn_bal *b, struct rn_bal_ticket *t, uint64_t now_ns);
-/* Says what the answer is. Optional; before rn_bal_done. A stream may have a result first, and an
- * error at its end. */
+/* Says what the answer is. Optional; before rn_bal_done. A stream may have RN_BAL_BEGUN
+ * first. */
 void rn_bal_replied(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_reply reply,
                     uint64_t now_ns);
 /* Takes the load report that came with an answer. Optional; before rn_bal_answered. */
@@ -217,6 +222,30 @@ void rn_bal_done(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_outcome 
  * and has waited in vain for a place since since_ns. That counts as a call without an answer,
  * unless the worker is busy with other calls of this node. Returns whether it has counted. */
 bool rn_bal_starved(struct rn_bal *b, struct rn_bal_ticket *t, uint64_t since_ns, uint64_t now_ns);
+static inline bool rn_bal_is_silence(const struct rn_bal_ticket *t, enum rn_bal_outcome outcome) {
+  return outcome == RN_BAL_LATE || (outcome == RN_BAL_GIVEN_UP && !t->answered);
+}
+
+/* The balancers of one route on all lcores keep one record, through wait/outcomes.h. For that they
+ * need the same random seed, before their first pick. */
+void rn_bal_name_seed(struct rn_bal *b, uint64_t seed);
+/* Whether the call's method has had errors, so that the others need its results too. */
+bool rn_bal_watches(struct rn_bal *b, const struct rn_bal_ticket *t, uint64_t now_ns);
+/* What to tell them, before rn_bal_replied or rn_bal_done. */
+static inline struct rn_outcome rn_bal_outcome_of(const struct rn_bal_ticket *t,
+                                                  enum rn_bal_reply reply, uint64_t now_ns) {
+  return (struct rn_outcome){ .method = t->method,
+                              .peer = t->key,
+                              .begin_ns = t->begin_ns,
+                              .end_ns = now_ns,
+                              .affinity = t->affinity,
+                              .kind = (uint8_t)reply,
+                              .was_probe = t->method_probe,
+                              .has_begun = t->has_begun };
+}
+/* Counts a call of another lcore. */
+void rn_bal_heard(struct rn_bal *b, const struct rn_outcome *o);
+
 /* Adds a worker. Above RN_BAL_TRIED_MAX, the oldest one is dropped. */
 void rn_bal_tried_add(struct rn_bal_tried *tried, uint64_t key);
 

@@ -78,7 +78,7 @@ struct rn_bal {
   bool offers_differ; /* not all workers have, and have had, the same offer */
   bool is_quick;      /* the route's answers are, so old counts of other lcores do no harm */
   uint32_t epoch;     /* of the last pick, for rn_load_recent */
-  uint64_t method_seed;
+  uint64_t method_seed, name_seed;
   uint32_t open_count; /* calls of the workers in the snapshot */
   uint32_t set_open;   /* calls of the workers in set */
   uint32_t in_flight;  /* all calls, also of workers that have left */
@@ -129,6 +129,9 @@ static inline struct item *item_of(struct rn_bal *b, const struct rn_bal_ticket 
     return NULL;
   return &b->items[idx];
 }
+
+/* Brings the usual set and the counts of workers up to date. */
+void balance_refresh(struct rn_bal *b, uint64_t now_ns);
 
 /* Adds a sample to the worker's latency, as p2c_ewma.c sees it. */
 void ewma_add(struct rn_bal *b, struct item *it, uint64_t latency_ns, uint64_t now_ns);

@@ -8,12 +8,6 @@
  * after this time, and this many calls of the method for each such worker. */
 #define LACK_LEAST_NS SECOND_NS
 #define LACK_PICKS    256u
-/* A probe without a deadline may hang for ever. After this time, the next probe may begin. */
-#define PROBE_NS (30 * SECOND_NS)
-/* method_is_paused: the pause doubles with each further error. */
-#define PAUSE_FROM_ERRORS 3u
-#define PAUSE_FIRST_NS    (SECOND_NS / 4)
-#define PAUSE_DOUBLINGS   5u
 
 /* ---- tables ---- */
 
@@ -124,7 +118,7 @@ static enum worth record_worth(const struct methods *t, uint32_t at, uint64_t no
     return WORTH_NOTHING;
   if (!t->methods[r->method_idx].served)
     return WORTH_UNSERVED;
-  return r->suspect || r->outlier.state != RN_OUTLIER_IN ? WORTH_VERDICT : WORTH_COUNTS;
+  return r->track.suspect || r->track.outlier.state != RN_OUTLIER_IN ? WORTH_VERDICT : WORTH_COUNTS;
 }
 
 struct record *record_add(struct rn_bal *b, const struct method *m, const struct item *it) {
@@ -148,7 +142,7 @@ struct record *record_add(struct rn_bal *b, const struct method *m, const struct
   t->record_keys[best] = key;
   t->records[best] = (struct record){ .serial = m->serial,
                                       .method_idx = (uint16_t)(m - t->methods),
-                                      .method_answers = m->answers,
+                                      .track.all_then = m->answers,
                                       .method_picks = m->picks };
   return &t->records[best];
 }
@@ -162,14 +156,16 @@ void record_remove(struct rn_bal *b, const struct record *r) {
 static void mark(uint64_t *bits, uint32_t idx) { bits[idx / 64] |= (uint64_t)1 << (idx % 64); }
 
 /* lacking: how many workers lack the method. */
-static void end_ejection_if_due(struct method *m, struct record *r, uint32_t lacking,
-                                uint64_t now_ns) {
-  struct rn_outlier *o = &r->outlier;
+static void end_ejection_if_due(struct rn_bal *b, struct method *m, struct record *r,
+                                uint32_t lacking, uint64_t now_ns) {
+  struct rn_outlier *o = &r->track.outlier;
   if (o->state == RN_OUTLIER_OUT && r->lacks && now_ns >= r->used_ns + LACK_LEAST_NS &&
       m->picks - r->method_picks >= (uint64_t)LACK_PICKS * lacking)
     o->until_ns = now_ns;
   rn_outlier_due(o, now_ns);
-  if (o->probe_out && now_ns >= o->until_ns)
+  if (o->probe_out && now_ns >= o->until_ns && r->probe_has_begun)
+    method_probe_lasted(b, m, r, now_ns);
+  else if (o->probe_out && now_ns >= o->until_ns)
     rn_outlier_probe_lost(o);
   if (rn_outlier_lets_in(o))
     return;
@@ -198,13 +194,15 @@ void method_survey(struct rn_bal *b, struct method *m, uint64_t now_ns) {
       continue;
     }
     struct record *r = record_find(b, m, &b->items[i]);
-    if (r == NULL || r->outlier.state == RN_OUTLIER_IN)
+    if (r == NULL || r->track.outlier.state == RN_OUTLIER_IN)
       continue;
-    end_ejection_if_due(m, r, lacking, now_ns);
+    end_ejection_if_due(b, m, r, lacking, now_ns);
+    if (r->track.outlier.state == RN_OUTLIER_IN)
+      continue;
     mark(r->lacks ? m->lacking : m->failing, i);
     m->lacking_count += r->lacks;
     m->failing_count += !r->lacks;
-    if (!rn_outlier_lets_in(&r->outlier))
+    if (!rn_outlier_lets_in(&r->track.outlier))
       mark(m->barred, i);
   }
 }
@@ -212,7 +210,7 @@ void method_survey(struct rn_bal *b, struct method *m, uint64_t now_ns) {
 bool method_has_had_share(struct rn_bal *b, const struct method *m, const struct rn_bal_set *set,
                           uint32_t idx) {
   const struct record *r = record_find(b, m, &b->items[idx]);
-  if (r == NULL || !r->suspect)
+  if (r == NULL || !r->track.suspect)
     return false;
   uint64_t own = 1, all = set->count;
   if (b->cfg.strategy == &rn_bal_weighted) {
@@ -227,11 +225,8 @@ bool method_has_had_share(struct rn_bal *b, const struct method *m, const struct
 bool method_is_paused(struct rn_bal *b, const struct method *m, const struct rn_bal_set *set,
                       uint32_t idx, uint64_t now_ns) {
   const struct record *r = record_find(b, m, &b->items[idx]);
-  if (r == NULL || r->errors_in_row < PAUSE_FROM_ERRORS)
-    return false;
-  const uint32_t beyond = r->errors_in_row - PAUSE_FROM_ERRORS;
-  const uint64_t pause_ns = PAUSE_FIRST_NS << (beyond < PAUSE_DOUBLINGS ? beyond : PAUSE_DOUBLINGS);
-  return now_ns < r->picked_ns + pause_ns && method_has_had_share(b, m, set, idx);
+  return r != NULL && now_ns < rn_track_paused_until_ns(&r->track) &&
+         method_has_had_share(b, m, set, idx);
 }
 
 void method_begin(struct rn_bal *b, struct method *m, struct rn_bal_ticket *t) {
@@ -240,11 +235,12 @@ void method_begin(struct rn_bal *b, struct method *m, struct rn_bal_ticket *t) {
   if (r == NULL)
     return;
   r->picks++;
-  r->picked_ns = t->begin_ns;
-  t->method_probe = rn_outlier_probe(&r->outlier);
+  r->track.picked_ns = t->begin_ns;
+  t->method_probe = rn_outlier_probe(&r->track.outlier);
   if (!t->method_probe)
     return;
-  r->outlier.until_ns = t->begin_ns + PROBE_NS;
+  r->track.outlier.until_ns = t->begin_ns + RN_TRACK_PROBE_NS;
+  r->probe_has_begun = false;
   m->version = 0;
 }
 
@@ -254,7 +250,7 @@ void method_probe_lost(struct rn_bal *b, const struct item *it, const struct rn_
   struct record *r = m != NULL ? record_find(b, m, it) : NULL;
   if (r == NULL)
     return;
-  rn_outlier_probe_lost(&r->outlier);
+  rn_outlier_probe_lost(&r->track.outlier);
   m->version = 0;
 }
 

@@ -10,8 +10,9 @@
  * fixed size, and a name that no worker serves is the first to lose its place. */
 #pragma once
 #include "cluster/balance/balance_priv.h"
-#include "cluster/balance/errors.h"
 #include "cluster/balance/lateness.h"
+#include "cluster/balance/track.h"
+#include "util/name_key.h"
 
 #define WAYS        8u /* places at which one key can be */
 #define FAILED_KEYS 8u
@@ -44,22 +45,16 @@ struct method {
 struct record {
   uint64_t serial; /* of the method */
   uint64_t used_ns;
-  /* Since the comparison with the other workers began: the worker's own counts, and what the
-   * method's counts were then. */
-  struct rn_answers answers, method_answers;
+  struct rn_track track; /* silences count as its errors, but not as errors in a row */
+  /* Since the comparison began: the worker's picks, and what the method's were then. */
   uint64_t picks, method_picks;
-  uint64_t silent_count; /* of answers.errors */
-  uint64_t picked_ns;    /* when it last got a call */
+  uint64_t silent_count; /* of its errors */
   struct rn_silences silences;
   uint64_t blocked_ns; /* ejected for silences in a row: when their first call began; else 0 */
-  struct rn_outlier outlier;
-  double by_chance; /* PROBING: how likely the last errors in a row are for a worker that is well */
   uint16_t failed_keys[FAILED_KEYS]; /* rn_bal_ticket.affinity of the last errors, or 0 */
   uint16_t method_idx;
-  uint8_t probe_errors;
-  uint8_t errors_in_row; /* answers, not silences; saturates */
-  bool lacks;            /* why the worker is out */
-  bool suspect;
+  bool lacks;           /* why the worker is out */
+  bool probe_has_begun; /* the probe is a stream that has sent an item */
 };
 
 /* A key of 0 marks a free place. The keys are cleared when rn_bal.watching begins. */
@@ -96,33 +91,8 @@ void method_silent(struct rn_bal *b, struct rn_bal_ticket *t, uint64_t now_ns);
 /* Judges the earlier silences of t's worker again. A hung worker whose places are all taken has no
  * further silences that would lead to that. */
 void method_reconsider(struct rn_bal *b, const struct rn_bal_ticket *t, uint64_t now_ns);
+/* The probe of r is a stream that has lasted long enough to count as a result. */
+void method_probe_lasted(struct rn_bal *b, struct method *m, struct record *r, uint64_t now_ns);
 /* The probe of t ended without an answer. */
 void method_probe_lost(struct rn_bal *b, const struct item *it, const struct rn_bal_ticket *t,
                        uint64_t now_ns);
-
-static inline uint64_t hash_step(uint64_t seed, uint64_t x) {
-  __extension__ const unsigned __int128 wide = (unsigned __int128)x * (seed | 1);
-  return (uint64_t)wide ^ (uint64_t)(wide >> 64);
-}
-
-static inline uint64_t word_at(const char *at, size_t bytes) {
-  uint64_t word = 0;
-  __builtin_memcpy(&word, at, bytes);
-  return word;
-}
-
-/* The name's key, never 0. Every pick needs it, so it is a plain multiplicative hash, and the last
- * word may overlap its neighbour. The seed is secret, so that a client cannot make one name count
- * for another. */
-static inline uint64_t method_key(uint64_t seed, const char *name, size_t len, bool streaming) {
-  uint64_t h = hash_step(seed, ~(2 * len + streaming)), last = 0;
-  for (size_t at = 0; at + 8 < len; at += 8)
-    h = hash_step(seed, h ^ word_at(name + at, 8));
-  if (len >= 8)
-    last = word_at(name + len - 8, 8);
-  else if (len >= 4)
-    last = word_at(name, 4) << 32 ^ word_at(name + len - 4, 4);
-  else if (len > 0)
-    last = word_at(name, 1) << 16 ^ word_at(name + len / 2, 1) << 8 ^ word_at(name + len - 1, 1);
-  return hash_step(seed, h ^ last) | 1;
-}

@@ -134,7 +134,6 @@ int rn_worker_set_form(void *mem, size_t cap, uint64_t version, uint64_t zone,
   for (uint32_t i = 0; i < count; i++) {
     struct rn_bal_worker *w = &workers[i];
     *w = specs[i].worker;
-    memset(w->zero, 0, sizeof(w->zero));
     w->flags &= (uint8_t)~RN_BAL_NEAR;
     if (zone != 0 && w->zone == zone)
       w->flags |= RN_BAL_NEAR;

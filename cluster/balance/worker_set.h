@@ -38,8 +38,8 @@ struct rn_bal_worker {
   uint32_t text_at; /* offset in the snapshot of the node id, which is not NUL-terminated */
   uint16_t slot;    /* cluster/balance/load.h */
   uint8_t text_len;
-  uint8_t flags; /* enum rn_bal_flag */
-  uint8_t zero[4];
+  uint8_t flags;   /* enum rn_bal_flag */
+  uint32_t digest; /* of its methods; 0: it does not say */
   struct rn_offer offer;
 };
 _Static_assert(sizeof(struct rn_bal_worker) == 88, "two processes share it");

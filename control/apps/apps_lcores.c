@@ -37,7 +37,11 @@ static int tell_one(const struct rn_app *app, uint32_t lcore_idx) {
     const struct rn_msg_app_forget forget = { place, generation, m->number, app->pauses };
     return rn_node_try(n, lcore_idx, RN_MSG_APP_FORGET, &forget, NULL, 0);
   }
-  default: /* APP_LEAVE has the same fields */
+  case RN_MSG_APP_LEAVE: {
+    const struct rn_msg_app_leave leave = { place, generation, app->last_resort_ms };
+    return rn_node_try(n, lcore_idx, RN_MSG_APP_LEAVE, &leave, NULL, 0);
+  }
+  default:
     return rn_node_try(n, lcore_idx, (enum rn_msg_type)app->step, &who, NULL, 0);
   }
 }

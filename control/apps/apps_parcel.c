@@ -51,6 +51,7 @@ static void pack_app(const struct rn_app *app, yyjson_mut_doc *doc, yyjson_mut_v
   yyjson_mut_obj_add_uint(doc, o, "places", app->places);
   yyjson_mut_obj_add_uint(doc, o, "open_calls", app->calls);
   yyjson_mut_obj_add_uint(doc, o, "drain_ms", app->drain_ms);
+  yyjson_mut_obj_add_uint(doc, o, "last_resort_ms", app->last_resort_ms);
   yyjson_mut_obj_add_bool(doc, o, "left", app->state == RN_APP_LEFT);
   yyjson_mut_obj_add_bool(doc, o, "waits", app->step == RN_MSG_APP_LEAVE);
   yyjson_mut_val *methods = yyjson_mut_obj_add_arr(doc, o, "methods");
@@ -156,6 +157,7 @@ static void unpack_app(struct rn_apps *a, yyjson_val *o, int fd) {
   app->places = (uint32_t)uint_in(o, "places");
   app->calls = (uint32_t)uint_in(o, "open_calls");
   app->drain_ms = (uint32_t)uint_in(o, "drain_ms");
+  app->last_resort_ms = (uint32_t)uint_in(o, "last_resort_ms");
   snprintf(app->name, sizeof(app->name), "%s", name_in(o));
   if (!rn_app_set_up(app) || !unpack_methods(app, yyjson_obj_get(o, "methods"))) {
     rn_app_end(app, true, "the node has no memory or descriptors left for it");

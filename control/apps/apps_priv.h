@@ -94,10 +94,11 @@ struct rn_app {
   uint32_t open_handles;
   struct rn_bucket asks; /* limits its requests */
 
-  uint16_t version;  /* of attach/calls.h; only needed until WELCOME */
-  uint32_t calls;    /* at most this many are open, on each lcore */
-  uint32_t places;   /* over all lcores; 0: not declared */
-  uint32_t drain_ms; /* 0: not declared */
+  uint16_t version;        /* of attach/calls.h; only needed until WELCOME */
+  uint32_t calls;          /* at most this many are open, on each lcore */
+  uint32_t places;         /* over all lcores; 0: not declared */
+  uint32_t drain_ms;       /* 0: not declared */
+  uint32_t last_resort_ms; /* as in its LEAVE */
   /* Until WELCOME: the region, the lcores' end of the application's bell, and the bell of each
    * lcore. A bell is a descriptor that wakes a thread. */
   int fds[2 + RN_TOPO_LCORES_MAX];

@@ -1,4 +1,5 @@
 /* control/apps/apps_watch.c: statistics of applications for people, and tags for the cluster. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "cluster/worker_tags.h"
@@ -197,21 +198,52 @@ static struct rn_offer offer_of(const struct rn_apps *a) {
   return o;
 }
 
+static int by_value(const void *a, const void *b) {
+  return (*(const uint64_t *)a > *(const uint64_t *)b) -
+         (*(const uint64_t *)a < *(const uint64_t *)b);
+}
+
+/* The same for any order and number of threads. Never 0. */
+static uint32_t digest_of(const struct rn_apps *a) {
+  static uint64_t keys[RN_ATTACH_APPS_MAX * RN_ATTACH_METHODS_MAX];
+  uint64_t sum = 0;
+  size_t count = 0;
+  for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
+    const struct rn_app *app = a->of[i];
+    if (app == NULL || app->state != RN_APP_ATTACHED)
+      continue;
+    for (const struct rn_list *n = app->methods.next;
+         n != &app->methods && count < sizeof(keys) / sizeof(keys[0]); n = n->next) {
+      const struct rn_app_method *m = RN_LIST_ENTRY(n, const struct rn_app_method, node);
+      keys[count++] =
+          rn_bal_key(m->name, strlen(m->name)) * (1U + 2U * m->kind + 4U * (m->idempotent != 0));
+    }
+  }
+  qsort(keys, count, sizeof(keys[0]), by_value);
+  for (size_t i = 0; i < count; i++)
+    sum += i == 0 || keys[i] != keys[i - 1] ? keys[i] : 0;
+  return (uint32_t)(sum >> 32U) | 1U;
+}
+
 void rn_apps_settle_offer(struct rn_apps *a) {
   const struct rn_config *cfg = a->node->cfg;
   const struct rn_cluster *cluster = rn_membership_cluster(a->node->gossip);
   if (cluster == NULL || cfg->director.enabled || cfg->plugins.load_count > 0)
     return;
   const struct rn_offer now = offer_of(a), none = { 0 };
-  const struct rn_offer said =
-      rn_worker_offer(&rn_members_self(rn_cluster_members(cluster))->about->tags);
+  const struct rn_tags *tags = &rn_members_self(rn_cluster_members(cluster))->about->tags;
+  const struct rn_offer said = rn_worker_offer(tags);
+  const uint32_t digest = digest_of(a), said_digest = rn_worker_digest(tags);
   char text[RN_OFFER_TEXT_BYTES + 1];
-  if (memcmp(&said, &now, sizeof(now)) == 0 ||
-      (a->served_ns == 0 && memcmp(&said, &none, sizeof(none)) == 0))
+  if (a->served_ns == 0 && memcmp(&said, &none, sizeof(none)) == 0)
     return;
   rn_offer_write(&now, text);
-  /* Without room for the tag, directors learn from this node's answers. */
-  (void)rn_membership_tag_set(a->node->gossip, RN_OFFER_TAG, text);
+  /* Without room for the tags, directors learn from this node's answers. */
+  if (memcmp(&said, &now, sizeof(now)) != 0)
+    (void)rn_membership_tag_set(a->node->gossip, RN_OFFER_TAG, text);
+  snprintf(text, sizeof(text), "%08x", digest);
+  if (said_digest != digest)
+    (void)rn_membership_tag_set(a->node->gossip, RN_DIGEST_TAG, text);
 }
 
 void rn_apps_withdraw_tags(struct rn_node *n, const struct rn_config *before) {

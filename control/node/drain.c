@@ -21,6 +21,9 @@
 /* How long an lcore with calls may stand still, as it does for seconds on a busy machine. */
 #define STALL_NS UINT64_C(15000000000)
 
+#define REPORT_FIRST_NS (5 * RN_NS_PER_S)
+#define REPORT_NS       (60 * RN_NS_PER_S)
+
 static void drain_enter(struct rn_node *n, enum rn_drain_phase phase) {
   n->drain.phase = (uint8_t)phase;
   n->drain.since_ns = rn_sys_now_ns();
@@ -93,7 +96,8 @@ static void drain_second(struct rn_node *n, uint64_t now_ns) {
 
 /* Tells the lcores to refuse new calls. An lcore whose ring is full is told in a later tick. */
 static void tell_lcores(struct rn_node *n) {
-  const struct rn_msg_ctl_drain m = { 0 };
+  const uint64_t took_ns = rn_sys_now_ns() - n->drain.since_ns, most_ns = n->drain.timeout_ns;
+  const struct rn_msg_ctl_drain m = { .left_ns = most_ns > took_ns ? most_ns - took_ns : 0 };
   for (uint32_t i = 0; n->state != RN_NODE_NONE && i < n->topo.lcore_count; i++) {
     const uint32_t bit = 1u << i;
     if ((n->drain.untold & bit) != 0 && rn_node_try(n, i, RN_MSG_CTL_DRAIN, &m, NULL, 0) == RN_OK)
@@ -103,8 +107,9 @@ static void tell_lcores(struct rn_node *n) {
 
 static void finish_calls(struct rn_node *n) {
   n->drain.untold = UINT32_MAX;
-  tell_lcores(n);
   drain_enter(n, RN_DRAIN_FINISHING);
+  n->drain.report_ns = n->drain.since_ns + REPORT_FIRST_NS;
+  tell_lcores(n);
 }
 
 /* Calls that have not finished. Once the statistics page of an lcore says that it refuses new
@@ -123,11 +128,26 @@ static uint64_t calls_left(struct rn_node *n) {
     if (now_ns > l->stats_ns + (calls > 0 ? STALL_NS : RN_HEALTH_SILENT_NS))
       continue;
     if (l->stats.rpc.draining != 0)
-      left += calls;
+      left += calls > 0 ? calls : l->stats.rpc.drain_admits;
     else /* a page from before its time to obey says nothing */
       left += told_just_now || (calls > 0 && l->stats_ns < n->drain.since_ns + HEED_NS);
   }
   return left;
+}
+
+static void report(struct rn_node *n, uint64_t took_ns) {
+  uint64_t served = 0, forwarded = 0;
+  if (rn_sys_now_ns() < n->drain.report_ns)
+    return;
+  n->drain.report_ns += REPORT_NS;
+  for (uint32_t i = 0; i < n->topo.lcore_count; i++) {
+    served += n->lcores[i].stats.rpc.calls;
+    forwarded += n->lcores[i].stats.forward.in_flight;
+  }
+  rn_info("draining: waits up to %llu s more for %llu served and %llu forwarded calls. rpcnetctl "
+          "top shows their methods, and a second SIGTERM ends them at once",
+          (unsigned long long)((n->drain.timeout_ns - took_ns) / RN_NS_PER_S),
+          (unsigned long long)served, (unsigned long long)forwarded);
 }
 
 static void drain_end(struct rn_node *n, uint64_t left) {
@@ -179,6 +199,8 @@ void rn_drain_tick(struct rn_node *n) {
     const uint64_t left = d->timeout_ns > 0 ? calls_left(n) : 0;
     if (left == 0 || took_ns >= d->timeout_ns)
       drain_end(n, left);
+    else
+      report(n, took_ns);
   }
 }
 

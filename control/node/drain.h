@@ -1,5 +1,5 @@
 /* control/node/drain.h: drains the node, so that it ends without losing a call. The node leaves the
- * cluster, refuses new calls, and lets the calls in progress finish.
+ * cluster, refuses most new calls (rpc/drain.h), and lets the calls in progress finish.
  *
  *   SHUTDOWN of rpcnetd --> ANNOUNCING --RN_DRAIN_ANNOUNCE_NS--> FINISHING --> OVER
  *                     \---- not in a cluster --------------------^
@@ -21,8 +21,9 @@ struct rn_drain {
   uint64_t timeout_ns; /* what node.drain_timeout stands for in this drain */
   /* When the drain times of all services end, counted from when each was last seen. */
   uint64_t needed_until_ns;
-  uint64_t since_ns; /* of the phase */
-  uint32_t untold;   /* FINISHING: lcores that have not been told yet, as bits */
+  uint64_t since_ns;  /* of the phase */
+  uint64_t report_ns; /* FINISHING: when the log says next what the drain waits for */
+  uint32_t untold;    /* FINISHING: lcores that have not been told yet, as bits */
 };
 
 /* Moves a drain on; its timer calls this. Without a drain it does nothing. */

@@ -54,7 +54,7 @@ static void count_abandoned(const struct apps *a, struct attached *app, uint32_t
     const struct app_call *c = RN_LIST_ENTRY(n, struct app_call, node);
     app->has_callerless |= c->rpc == NULL;
     if (c->rpc == NULL && apps_now(a) - c->detached_ns >= ABANDONED_NS) {
-      by_method[c->method->numbers[app->idx]]++;
+      by_method[c->method->numbers[app->idx]] += 1 + c->entry.extra;
       app->abandoned++;
     }
   }
@@ -220,6 +220,7 @@ static int attach(struct apps *a, struct attached *app, const struct rn_msg_app_
   app->takes_empty = r.version >= 4;
   app->sends_parts = r.version >= 5;
   app->gives_back = r.version >= 3 && app->takes_context;
+  apps_drain_reset(a, app);
   apps_queue_release(a, m->app);
   rn_admission_runner(&a->admission, m->app,
                       (struct rn_runner){ .open_most = m->calls,
@@ -266,7 +267,7 @@ static int take_leave(struct apps *a, const struct rn_msg_app_leave *m) {
   struct attached *app = find_open(a, m->app, m->generation);
   if (app == NULL)
     return RN_OK;
-  apps_leave_attached(a, app);
+  apps_drain_attached(a, app, m->last_resort_ms * RN_NS_PER_MS);
   app->says_idle = true;
   return RN_OK;
 }
@@ -309,7 +310,7 @@ static int take_message(struct apps *a, const struct rn_msg *m) {
   case RN_MSG_APPS:
     return take_apps(a, &m->apps);
   case RN_MSG_CTL_DRAIN:
-    apps_queue_drain(a);
+    apps_drain_node(a);
     return RN_OK;
   default: /* CTL_HELLO */
     forget_others(a, m->ctl_hello.apps);
@@ -360,7 +361,8 @@ static void look_if_stalled(struct apps *a, struct attached *app) {
   app->is_stalled = is_stalled;
   app->stalls += is_stalled;
   a->stats.stalls += is_stalled;
-  rn_admission_open(&a->admission, app->idx, !is_stalled && !app->is_leaving);
+  rn_admission_open(&a->admission, app->idx,
+                    !is_stalled && (!app->is_leaving || app->last_resort.is_open));
 }
 
 /* Waits for the answers to new calls, if there are few. An application that is awake answers a call
@@ -400,7 +402,7 @@ static uint32_t serve(struct apps *a, struct attached *app, bool look) {
   }
   if (app->state == APP_OPEN && (look || app->is_stalled))
     look_if_stalled(a, app);
-  if (app->says_idle && !has_calls(app)) {
+  if (app->says_idle && !has_calls(app) && !app->last_resort.is_open) {
     app->says_idle = false;
     apps_say(a,
              &(struct apps_say){ .type = RN_MSG_APP_IDLE, .idle = { app->idx, app->generation } });
@@ -437,8 +439,10 @@ static uint32_t turn(void *self) {
     work += serve(a, &a->apps[__builtin_ctzll(left)], look);
   if (work > 0)
     a->env->modules->awaits_process = false;
-  if (rn_admission_is_due(&a->admission))
+  if (rn_admission_is_due(&a->admission)) {
+    apps_outliers_hear(a);
     work += rn_admission_feed(&a->admission);
+  }
   if (a->rings != 0)
     work += wake_and_read(a);
   if (a->says_count > 0 || a->job_next != NO_JOB) {
@@ -508,9 +512,17 @@ static struct layout layout_of(const struct rn_topo *t) {
   return l;
 }
 
-static size_t shared_bytes(const struct rn_topo *t) {
+static size_t log_at(const struct rn_topo *t) {
   return rn_round64(sizeof(struct rn_app_maps)) +
-         rn_places_shared_bytes(t->lcore_count, RN_ADMISSION_COUNTS);
+         rn_round64(rn_places_shared_bytes(t->lcore_count, RN_ADMISSION_COUNTS));
+}
+
+static size_t horizons_at(const struct rn_topo *t) {
+  return log_at(t) + sizeof(struct rn_outcome_log);
+}
+
+static size_t shared_bytes(const struct rn_topo *t) {
+  return horizons_at(t) + t->lcore_count * sizeof(struct apps_horizons);
 }
 
 static size_t footprint(const struct rn_topo *t) { return layout_of(t).total; }
@@ -525,10 +537,13 @@ static int init(void *self, const struct rn_module_env *env, void *shared) {
   a->job_next = NO_JOB;
   rn_timer_init(&a->again, on_again);
   apps_methods_init(a);
+  rn_outcomes_init(&a->outcomes, (void *)((uint8_t *)shared + log_at(env->topo)),
+                   env->topo->lcore_count, env->lcore_idx);
   const struct rn_share_config share = { .total = cfg->apps.waiting,
                                          .holders = cfg->limits.connections };
   rn_share_init((uint8_t *)self + l.waiting, &share, &a->waiting);
   a->streams = (uint32_t *)(void *)((uint8_t *)self + l.streams);
+  apps_drain_init(a, (void *)((uint8_t *)shared + horizons_at(env->topo)));
   apps_queue_init(a, (uint8_t *)shared + rn_round64(sizeof(struct rn_app_maps)));
   return rn_slab_init((uint8_t *)self + l.calls, sizeof(struct app_call), call_count(env->topo),
                       &a->calls);

@@ -57,6 +57,8 @@ void apps_call_detach(struct app_call *c) {
 
 /* c no longer has a place in its attachment. */
 static void leave_app(struct app_call *c) {
+  if (c->is_probe)
+    apps_outliers_probe_lost(c);
   c->app->in_flight--;
   apps_room_leave(c);
   rn_list_remove(&c->node);
@@ -94,7 +96,8 @@ __attribute__((noinline)) int apps_call_keep(struct app_call *c) {
 
 /* ---- calls that an attachment does not finish ---- */
 
-/* Counts the attempt that c's application has taken with it. Returns whether to make another. */
+/* Counts the attempt that c's application has taken with it. Returns whether to make another here.
+ * A dispatcher does that itself, and prefers another worker. */
 static bool retries(const struct apps *a, struct app_call *c) {
   struct rn_context x;
   rn_call_context(c->rpc, &x);
@@ -102,9 +105,10 @@ static bool retries(const struct apps *a, struct app_call *c) {
     c->retry.attempts = x.attempts;
   if (c->sent >= c->params_bytes) /* an application runs no call that it has only in part */
     c->past = (c->method->idempotent & app_bit(c->app)) != 0 ? PAST_RAN_IDEMPOTENT : PAST_RAN;
+  c->needs_mark |= c->past == PAST_RAN_IDEMPOTENT && (x.traits & RN_TRAIT_REPEATS) == 0;
   const struct rn_retry_call call = {
-    .can_resend = c->method->state == METHOD_SERVED && c->is_kept && c->up_left == c->offered &&
-                  c->entry.w.deadline_ns - 1 >= apps_now(a),
+    .can_resend = !c->entry.no_queue && c->method->state == METHOD_SERVED && c->is_kept &&
+                  c->up_left == c->offered && c->entry.w.deadline_ns - 1 >= apps_now(a),
     .is_idempotent = c->past != PAST_RAN,
   };
   return rn_retry_decide(&c->retry, (struct rn_setback){ .kind = RN_SETBACK_LOST }, call) !=
@@ -182,6 +186,21 @@ void apps_call_given_back(struct apps *a, struct app_call *c, bool may_have_run,
 
 /* ---- handlers ---- */
 
+/* Whether c needs a mark that the method's attachments lack. The last one's mark outlasts it. */
+static bool lacks_mark(const struct app_call *c) {
+  const struct app_method *m = c->method;
+  return c->needs_mark && !m->handler.is_idempotent && (m->desk.runners & m->idempotent) == 0 &&
+         (m->desk.runners != 0 || !c->entry.no_queue);
+}
+
+static __attribute__((noinline)) void refuse_unmarked(struct apps *a, struct app_call *c) {
+  struct rn_call *rpc = c->rpc;
+  if (c->method->desk.promised > 0) /* uses up its grant, whose slot would idle */
+    (void)rn_admission_call(&a->admission, &c->entry);
+  apps_call_free(a, c);
+  rn_call_refuse_unmarked(rpc);
+}
+
 static void on_admit(struct rn_call *rpc, bool is_whole) {
   struct app_method *m = method_of(rn_call_handler(rpc));
   struct apps *a = m->apps;
@@ -197,7 +216,17 @@ static void on_admit(struct rn_call *rpc, bool is_whole) {
   e->no_queue = rn_call_may_turn_back(rpc);
   e->w.since_ns = apps_now(a);
   e->w.deadline_ns = rn_call_limit_ns(rpc);
-  e->w.is_silent = !c->is_stream && rn_call_deadline(rpc) == 0;
+  const uint64_t deadline_ns = rn_call_deadline(rpc);
+  const uint8_t traits = rn_call_traits(rpc);
+  e->w.is_silent = deadline_ns == 0 || (traits & RN_TRAIT_UNNAMED) != 0;
+  e->w.has_timer = deadline_ns != 0 && deadline_ns == e->w.deadline_ns;
+  c->needs_mark = (traits & RN_TRAIT_IF_MARKED) != 0 && !c->is_stream;
+  if (lacks_mark(c)) {
+    refuse_unmarked(a, c);
+    return;
+  }
+  if (rn_outcomes_has_news(&a->outcomes))
+    apps_outliers_hear(a);
   const enum rn_verdict verdict = rn_admission_call(&a->admission, e);
   if (verdict != RN_PLACED)
     apps_queue_unplaced(a, c, verdict);
@@ -279,6 +308,8 @@ static void on_cancel(struct rn_call *rpc) {
     apps_call_free(a, c);
     return;
   }
+  if (c->method->trouble != NULL && c->entry.has_spoken) /* the caller has had enough of a stream */
+    apps_outliers_ended(a, c, false);
   apps_call_detach(c);
   c->says_cancel = true;
   apps_due(c);

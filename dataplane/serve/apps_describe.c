@@ -25,7 +25,7 @@ static uint64_t schema_in(const struct attached *app, const struct app_method *m
   if (h == NULL || h->request != apps_describe)
     return RN_SCHEMA_PLAIN;
   const struct app_method *describer = RN_LIST_ENTRY(h, struct app_method, handler);
-  return ((describer->desk.runners | describer->leavers) & app_bit(app)) != 0
+  return ((describer->desk.runners | describer->desk.leavers) & app_bit(app)) != 0
              ? RN_SCHEMA_UNDESCRIBED
              : RN_SCHEMA_PLAIN;
 }
@@ -38,13 +38,15 @@ bool apps_schema_fits(const struct attached *app, const struct app_call *c, uint
   return rn_schema_fits(wanted, *own);
 }
 
-void apps_schema_divert(struct apps *a, const struct attached *app, struct app_call *c) {
+void apps_divert(struct apps *a, const struct attached *app, struct app_call *c) {
   struct rn_call *rpc = c->rpc;
-  const uint64_t own = c->method->schemas[app->idx];
+  const uint64_t own = c->method->schemas[app->idx], wanted = rn_rpc_schema(rpc);
+  const bool is_unmarked = !apps_mark_fits(app, c);
   uint64_t fitting = 0;
   for (uint64_t left = c->method->desk.runners & ~app_bit(app); left != 0; left &= left - 1) {
     const struct attached *other = &a->apps[__builtin_ctzll(left)];
-    fitting |= apps_schema_fits(other, c, rn_rpc_schema(rpc)) ? app_bit(other) : 0;
+    if (apps_mark_fits(other, c) && (wanted == 0 || apps_schema_fits(other, c, wanted)))
+      fitting |= app_bit(other);
   }
   if (rn_admission_move(&a->admission, &c->entry, fitting)) {
     apps_queue_give(a, c);
@@ -55,7 +57,10 @@ void apps_schema_divert(struct apps *a, const struct attached *app, struct app_c
     return;
   }
   apps_call_free(a, c);
-  rn_rpc_refuse_schema(rpc, own);
+  if (is_unmarked)
+    rn_call_refuse_unmarked(rpc);
+  else
+    rn_rpc_refuse_schema(rpc, own);
 }
 
 /* NULL: no attachment serves it. */

@@ -96,7 +96,7 @@ static inline __attribute__((always_inline)) int say_opening(struct apps *a, str
     return RN_ERR_LIMIT;
   c->is_returnable =
       (c->entry.no_queue || (c->stays_kept && c->is_kept && !rn_call_may_turn_back(c->rpc))) &&
-      app->gives_back && !c->is_stream;
+      app->gives_back && !c->is_stream && !app->is_leaving;
   o->context.flags = c->is_returnable ? RN_ATTACH_RETURNABLE : 0;
   o->head = (struct rn_attach_head){ .call = c->number,
                                      .value = c->entry.w.deadline_ns,
@@ -137,7 +137,8 @@ static inline int say_call(struct apps *a, struct attached *app, struct app_call
 
 /* Flattened, so that the ring copies the fixed part without a call. */
 __attribute__((flatten)) int apps_give(struct apps *a, struct attached *app, struct app_call *c) {
-
+  if (!apps_mark_fits(app, c))
+    return RN_ERR_PROTO;
   if (app->in_flight >= SPARE_SLOTS && !rn_ring_has_slots(&app->down, SPARE_SLOTS))
     return RN_ERR_AGAIN;
   const int err = say_call(a, app, c);
@@ -149,6 +150,8 @@ __attribute__((flatten)) int apps_give(struct apps *a, struct attached *app, str
   app->in_flight++;
   app->given++;
   app->fresh++;
+  if (c->method->trouble != NULL)
+    apps_outliers_given(c);
   if (c->is_stream) {
     ++*apps_streams(a, app, c->entry.w.client);
     apps_queue_watch(a);

@@ -13,7 +13,6 @@
 #define ENDS_PER_TURN 32u
 #define HEALTH_PREFIX "grpc.health.v1.Health."
 
-static_assert(RN_ATTACH_APPS_MAX <= 64, "app_method.leavers has a bit for each");
 static_assert(RN_ATTACH_METHODS_MAX < APPS_NUMBER_NONE, "app_method.numbers holds each");
 
 static void on_gone(struct rn_timer *t);
@@ -98,6 +97,7 @@ static void free_if_unused(struct app_method *m) {
   if (m->state != METHOD_UNKNOWN || m->calls > 0)
     return;
   rn_wheel_cancel(m->apps->wheel, &m->gone);
+  apps_outliers_forget(m);
   rn_list_remove(&m->node);
   rn_list_push_back(&m->apps->free_methods, &m->node);
 }
@@ -247,21 +247,23 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
   update_mark(m);
   m->numbers[app->idx] = (uint16_t)s->number;
   m->schemas[app->idx] = 0;
+  if (m->trouble != NULL)
+    apps_outliers_renew(m, app->idx);
   return RN_OK;
 }
 
 /* When the last application of a method has ended, its calls wait for apps.grace. They also wait
  * while it drains, because its successor may start only afterwards. */
 static void leave(struct app_method *m, const struct attached *app) {
-  if (((m->desk.runners | m->leavers) & app_bit(app)) == 0)
+  if (((m->desk.runners | m->desk.leavers) & app_bit(app)) == 0)
     return;
-  rn_desk_forget(&m->desk, app->idx);
+  if (app->state == APP_OPEN && app->is_leaving && !is_health_check(m))
+    rn_desk_retire(&m->desk, app->idx);
+  else
+    rn_desk_forget(&m->desk, app->idx);
   update_mark(m);
   m->gone_ns = apps_now(m->apps);
-  m->leavers &= ~app_bit(app);
-  if (app->state == APP_OPEN && app->is_leaving && !is_health_check(m))
-    m->leavers |= app_bit(app);
-  if ((m->desk.runners | m->leavers) == 0 && m->state == METHOD_SERVED)
+  if ((m->desk.runners | m->desk.leavers) == 0 && m->state == METHOD_SERVED)
     begin_grace(m);
 }
 

@@ -8,6 +8,7 @@
  *   apps_down.c    messages to an application
  *   apps_up.c      messages from an application
  *   apps_room.c    long answers and items that wait for memory
+ *   apps_outliers.c attachments that fail a method far more often than the others
  *   apps_describe.c descriptions and schemas, from the annex
  *
  * A call, from the head of its request:
@@ -27,6 +28,7 @@
 #include "attach/hello.h"
 #include "attach/map.h"
 #include "attach/trial.h"
+#include "cluster/balance/track.h"
 #include "dataplane/app_maps.h"
 #include "dataplane/module.h"
 #include "rpc/handler.h"
@@ -36,6 +38,7 @@
 #include "util/tally.h"
 #include "util/wheel.h"
 #include "wait/admission.h"
+#include "wait/outcomes.h"
 #include "wait/retry.h"
 #include "wire/reason.h"
 
@@ -44,6 +47,8 @@
 #define APPS_CANCELLED   65536u /* calls that applications still have, beyond limits.calls */
 #define APPS_NUMBER_NONE UINT16_MAX
 #define APPS_SMALL       80u /* bytes of params that fit into struct app_call */
+
+#define APPS_TROUBLES 32u /* methods with errors whose attachments are compared */
 
 struct apps;
 
@@ -60,8 +65,8 @@ enum app_method_state {
 struct app_method {
   struct rn_handler handler; /* the server's; its name is `name` */
   struct apps *apps;
-  uint64_t leavers;    /* attachments that have served it and still drain, a bit for each */
-  uint64_t idempotent; /* attachments for which it is idempotent */
+  uint64_t idempotent;         /* attachments for which it is idempotent */
+  struct app_trouble *trouble; /* NULL: it has had no error lately */
 
   struct rn_list node;                  /* apps.methods; free ones: apps.free_methods */
   struct rn_desk desk;                  /* which attachments serve it, and what waits for them */
@@ -72,6 +77,15 @@ struct app_method {
   uint16_t numbers[RN_ATTACH_APPS_MAX]; /* the attachments' numbers for it, by place */
   char name[RN_MSG_APP_SERVE_TAIL_MAX + 1];
   uint64_t schemas[RN_ATTACH_APPS_MAX]; /* by place, as apps_schema_fits last found; 0: not yet */
+};
+
+/* The attachments' records in a method that has had errors. */
+struct app_trouble {
+  struct app_method *method; /* NULL: it is free */
+  struct rn_answers all;
+  uint64_t error_ns;
+  struct rn_timer timer; /* for the next end of an ejection or a pause */
+  struct rn_track of[RN_ATTACH_APPS_MAX];
 };
 
 /* ---- attachments ---- */
@@ -112,7 +126,7 @@ struct attached {
   int32_t status;          /* why it ends */
   uint8_t last_turns;      /* turns since its end began in which it still had messages */
   bool is_asked;           /* control waits for APP_CLOSED */
-  bool is_leaving;         /* it gets no new calls */
+  bool is_leaving;         /* it gets no new calls, except by `last_resort` */
   bool says_idle;          /* control waits for APP_IDLE */
   bool has_place;          /* rn_app_maps_take */
   bool has_callerless;     /* false: each of its calls has a caller */
@@ -126,6 +140,7 @@ struct attached {
   struct rn_annex *annex;  /* NULL: its library is older than version 3 */
   struct rn_list deferred; /* calls whose offers wait for `gathered` to fall */
   uint64_t given, errors, full, stalls;
+  struct rn_last_resort last_resort;
   struct rn_tally times; /* from sending a call to reading its answer */
 };
 
@@ -159,10 +174,12 @@ struct app_call {
   struct rn_retry retry;
   uint8_t past; /* enum app_call_past */
   bool is_stream;
+  bool needs_mark;           /* only an attachment with the idempotent mark may run it */
   bool is_kept;              /* the params are kept, so the call can go to another attachment */
   bool stays_kept;           /* the params are not dropped when they are sent */
   bool has_request;          /* its params have come, or its stream is open */
   bool is_returnable;        /* its attachment may give it back */
+  bool is_probe;             /* of an attachment that was ejected */
   bool was_held_back;        /* already counted in stats.held_back */
   bool is_refused;           /* streaming: an item waits in the server for rn_call_resume */
   bool says_cancel;          /* CANCEL is due */
@@ -189,6 +206,10 @@ struct apps_say {
   };
 };
 
+struct apps_horizons {
+  struct rn_horizon_cell of[RN_ATTACH_APPS_MAX];
+};
+
 struct apps {
   const struct rn_module_env *env;
   struct rn_app_maps *maps;
@@ -205,6 +226,8 @@ struct apps {
   struct rn_timer again;   /* wakes the lcore while something waits for room in a ring */
   struct rn_timer slow;    /* looks for slow clients that hold places */
   struct rn_timer release; /* of the withheld places of groups */
+  struct rn_timer look;    /* at the attachments that are a last resort */
+  struct apps_horizons *horizons; /* shared; one for each lcore */
   struct rn_list methods, free_methods;
   bool is_draining;
   uint32_t says_first, says_count;
@@ -212,11 +235,13 @@ struct apps {
   /* The next attachment of that list; RN_ATTACH_APPS_MAX: the end; above: no list is asked for. */
   uint32_t job_next;
   struct rn_stats_apps stats;
+  struct rn_outcomes outcomes;
   struct rn_admission admission;
   uint32_t withheld[RN_ADMISSION_COUNTS]; /* apps_queue_withhold */
   struct apps_say says[APPS_SAYS];
   struct attached apps[RN_ATTACH_APPS_MAX];
   struct app_method all_methods[APPS_METHODS];
+  struct app_trouble troubles[APPS_TROUBLES];
 };
 
 /* c leaves its attachment: forgets the answer or item that was on its way. */
@@ -310,8 +335,8 @@ void apps_queue_again(struct apps *a, struct app_call *c);
 struct rn_status apps_queue_status(const struct app_call *c, enum rn_reason why);
 /* Ends a claim, or fails a call, as not run if no handler has seen it. Frees c. */
 void apps_queue_refuse(struct apps *a, struct app_call *c, enum rn_reason why);
-/* Handles CTL_DRAIN: ends the claims, and refuses the waiting calls that can go elsewhere. */
-void apps_queue_drain(struct apps *a);
+/* Whether c's client would send it to another node after a refusal. */
+bool apps_can_go_elsewhere(const struct app_call *c);
 /* A call or claim that waits for m; NULL: none does. */
 struct app_call *apps_queue_first(const struct app_method *m);
 /* Brings a->stats up to date, and adds to out->queue. */
@@ -323,7 +348,7 @@ void apps_queue_publish(struct apps *a, struct rn_lcore_stats *out);
 int apps_push(struct apps *a, struct attached *app, enum rn_attach_down type,
               const struct rn_attach_head *head, const void *bytes, size_t len);
 /* Gives c to an attachment, and sends as much of the params as fits into one message. Errors as
- * apps_push, or RN_ERR_LIMIT: no memory, or RN_ERR_PROTO: c names another schema. Then nothing
+ * apps_push, or RN_ERR_LIMIT: no memory, or RN_ERR_PROTO: c needs another schema or a mark. Then nothing
  * was sent. */
 int apps_give(struct apps *a, struct attached *app, struct app_call *c);
 /* A message about c is still to be sent. */
@@ -357,10 +382,39 @@ uint32_t apps_room_resume(struct apps *a, struct attached *app);
 /* As rn_handler.room. */
 void apps_room_came(struct rn_call *rpc);
 
+/* apps_outliers.c */
+/* Counts the calls of other lcores. Call it if rn_outcomes_has_news. */
+void apps_outliers_hear(struct apps *a);
+/* c was given to its attachment, and its method has `trouble`. */
+void apps_outliers_given(struct app_call *c);
+/* c's attachment has answered it. Needed only if it has failed, or its method has `trouble`. */
+void apps_outliers_ended(struct apps *a, struct app_call *c, bool failed);
+/* The probe c leaves its attachment without an answer. */
+void apps_outliers_probe_lost(struct app_call *c);
+/* The method has `trouble`, and a new attachment at this place. */
+void apps_outliers_renew(struct app_method *m, uint32_t idx);
+/* Frees the method's `trouble`, if it has any. */
+void apps_outliers_forget(struct app_method *m);
+
 /* apps_describe.c */
 /* The function `request` of a service's describer (wire/describe.h). */
 void apps_describe(struct rn_call *rpc, const uint8_t *name, size_t len);
 /* Whether c, which names the schema `wanted`, may run in this attachment (wire/schema.h). */
 bool apps_schema_fits(const struct attached *app, const struct app_call *c, uint64_t wanted);
-/* After that has said no: gives c to a free attachment that fits, or else refuses and frees it. */
-void apps_schema_divert(struct apps *a, const struct attached *app, struct app_call *c);
+/* Whether the attachment has the idempotent mark, if c needs it. */
+static inline bool apps_mark_fits(const struct attached *app, const struct app_call *c) {
+  return !c->needs_mark || (c->method->idempotent & app_bit(app)) != 0;
+}
+/* After either has said no: gives c to a free attachment that fits, or else refuses and frees it. */
+void apps_divert(struct apps *a, const struct attached *app, struct app_call *c);
+
+/* apps_drain.c */
+void apps_drain_init(struct apps *a, struct apps_horizons *horizons);
+/* A new attachment has this slot. */
+void apps_drain_reset(struct apps *a, const struct attached *app);
+/* Handles CTL_DRAIN: ends the claims, and refuses the waiting calls that can go elsewhere. */
+void apps_drain_node(struct apps *a);
+/* The attachment has left, but is a last resort for up to left_ns. 0 ends that, or forbids it. */
+void apps_drain_attached(struct apps *a, struct attached *app, uint64_t left_ns);
+/* rn_admission_ops.last_resorts */
+uint64_t apps_drain_last_resorts(void *ctx, const struct rn_entry *e);

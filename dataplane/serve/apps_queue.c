@@ -63,7 +63,7 @@ uint32_t apps_queue_give_ready(struct apps *a, struct attached *app) {
     rn_list_remove(&c->node);
     const int err = apps_give(a, app, c);
     if (err == RN_ERR_PROTO) {
-      apps_schema_divert(a, app, c);
+      apps_divert(a, app, c);
     } else if (err != RN_OK) {
       rn_list_push_front(&app->ready, &c->node);
       break;
@@ -107,11 +107,12 @@ void apps_queue_withhold(struct apps *a, struct app_call *c) {
   struct rn_entry *e = &c->entry;
   a->withheld[e->runner] += e->has_place;
   if (e->group != 0) {
-    a->withheld[RN_RUNNERS + e->group]++;
+    a->withheld[RN_RUNNERS + e->group] += 1 + e->extra;
     rn_wheel_set(a->wheel, &a->release, apps_now(a) + WITHHELD_NS);
   }
   e->has_place = false;
   e->group = 0;
+  e->extra = 0;
 }
 
 void apps_queue_release(struct apps *a, uint32_t count) {
@@ -187,6 +188,11 @@ static bool hangs(const struct apps *a, const struct rn_desk *d) {
 
 static void send_away(struct apps *a, struct app_call *c, enum rn_verdict why) {
   struct rn_call *rpc = c->rpc;
+  if (why == RN_EXPIRED) {
+    apps_queue_refuse(
+        a, c, c->method->desk.runners == 0 ? RN_REASON_APP_WAITED : RN_REASON_DEADLINE_WAITING);
+    return;
+  }
   if (c->entry.is_claim || why != RN_TURNED_BACK) {
     apps_queue_refuse(a, c, why == RN_SHED ? RN_REASON_APP_SHED : RN_REASON_APP_QUEUE_FULL);
     return;
@@ -198,8 +204,9 @@ static void send_away(struct apps *a, struct app_call *c, enum rn_verdict why) {
 }
 
 /* A client that speaks only the Rust crate's protocol does not retry a call that has not run. */
-static bool can_go_elsewhere(const struct app_call *c) {
-  return rn_quic_conn_has_blocks(rn_call_conn(c->rpc));
+bool apps_can_go_elsewhere(const struct app_call *c) {
+  return rn_quic_conn_has_blocks(rn_call_conn(c->rpc)) &&
+         (rn_call_traits(c->rpc) & RN_TRAIT_LAST_RESORT) == 0;
 }
 
 void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict verdict) {
@@ -209,7 +216,7 @@ void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict ver
     apps_queue_refuse(a, c, RN_REASON_APP_GONE);
   } else if (verdict != RN_WAITS) {
     send_away(a, c, verdict);
-  } else if (a->is_draining && can_go_elsewhere(c)) {
+  } else if (a->is_draining && apps_can_go_elsewhere(c)) {
     apps_queue_refuse(a, c, RN_REASON_DRAINING);
   } else if (c->method->desk.runners == 0 && context_has(c, RN_HAS(STANDBY))) {
     apps_queue_refuse(a, c, RN_REASON_APP_AWAY);
@@ -242,17 +249,6 @@ void apps_queue_again(struct apps *a, struct app_call *c) {
     go_on(a, c);
   else
     apps_queue_unplaced(a, c, verdict);
-}
-
-/* The call after a grant would be refused, so its place would idle until the grant expires. */
-void apps_queue_drain(struct apps *a) {
-  a->is_draining = true;
-  for (uint32_t i = 0; i < a->calls->fresh; i++) {
-    struct app_call *c = rn_slab_at(a->calls, i);
-    const bool waits = c->entry.state == RN_ENTRY_WAITING || c->entry.state == RN_ENTRY_GRANTED;
-    if (waits && can_go_elsewhere(c))
-      apps_queue_refuse(a, c, RN_REASON_DRAINING);
-  }
 }
 
 /* ---- what the admission asks ---- */
@@ -317,7 +313,8 @@ void apps_queue_init(struct apps *a, void *places) {
                                                .keeps_up = keeps_up,
                                                .sleeps = sleeps,
                                                .has_many = has_many,
-                                               .is_stalled = is_stalled };
+                                               .is_stalled = is_stalled,
+                                               .last_resorts = apps_drain_last_resorts };
   rn_timer_init(&a->slow, on_slow);
   rn_timer_init(&a->release, on_release);
   rn_admission_init(&a->admission,

@@ -2,6 +2,7 @@
  * every field is copied once and then checked; payloads are only copied. A message that does not
  * fit the state of its call (attach/calls.h) is RN_ERR_CORRUPT, and ends the attachment. */
 #include "dataplane/serve/apps_priv.h"
+#include "util/code.h"
 #include "util/err.h"
 #include "util/text.h"
 #include "wire/rpc.h"
@@ -24,14 +25,18 @@ static struct app_call *find_call(const struct apps *a, const struct attached *a
 /* ---- the end of a call ---- */
 
 /* Ends c. Returns the RPC call to be answered; NULL: the client is gone. */
-static struct rn_call *end_call(struct apps *a, struct app_call *c, bool failed) {
+static struct rn_call *end_call(struct apps *a, struct app_call *c, uint8_t code) {
+  const bool failed = code != RPCNET_CODE_OK;
   struct attached *app = c->app;
   struct rn_call *rpc = c->rpc;
   rn_tally_add(&app->times, apps_now(a) - c->entry.placed_ns, 1);
   if (rpc != NULL) {
+    const bool is_late = failed && c->entry.w.deadline_ns - 1 < apps_now(a);
+    if (!is_late && (failed || c->method->trouble != NULL))
+      apps_outliers_ended(a, c, failed && rn_code_blames_peer(code));
     if (!failed)
       rn_admission_answered(&a->admission, &c->entry);
-    else if (c->entry.w.deadline_ns - 1 < apps_now(a)) /* the library ends a call that is late */
+    else if (is_late) /* the library ends a call that is late */
       rn_admission_given_up(&a->admission, &c->entry);
     else
       rn_admission_failed(&a->admission, &c->entry);
@@ -61,10 +66,12 @@ static int on_error(struct apps *a, struct app_call *c, const struct up_msg *m, 
                                 .text_bytes = (uint16_t)len,
                                 .details = (const uint8_t *)text + len,
                                 .details_bytes = (uint16_t)details_bytes };
-  struct rn_call *rpc = ends ? end_call(a, c, true) : c->rpc;
+  struct rn_call *rpc =
+      ends ? end_call(a, c, st.code != RPCNET_CODE_OK ? st.code : RPCNET_CODE_UNKNOWN) : c->rpc;
   if (!ends && rpc != NULL) {
     a->stats.errors++;
     c->app->errors++;
+    apps_outliers_ended(a, c, rn_code_blames_peer(st.code));
     apps_up_ended(c);
   }
   if (rpc != NULL)
@@ -80,7 +87,7 @@ static int on_give_back(struct apps *a, struct app_call *c, const struct up_msg 
   if (!rn_wire_utf8_ok(text, m->len))
     rn_text_mask(text, m->len, '?');
   if ((m->head.value & RN_ATTACH_STOPPING) != 0)
-    apps_leave_attached(a, c->app); /* control may not have told us yet */
+    apps_drain_attached(a, c->app, 0); /* it would give the call back again */
   apps_call_given_back(a, c, (m->head.value & RN_ATTACH_MAY_HAVE_RUN) != 0 || c->entry.has_spoken,
                        text, (uint16_t)m->len);
   return RN_OK;
@@ -143,7 +150,7 @@ static int on_more(struct apps *a, struct app_call *c, const struct up_msg *m) {
     return RN_ERR_CORRUPT;
   c->up_left -= m->len;
   if (c->up_left == 0 && !c->is_stream) {
-    struct rn_call *rpc = end_call(a, c, false);
+    struct rn_call *rpc = end_call(a, c, RPCNET_CODE_OK);
     if (rpc != NULL)
       (void)rn_call_add(rpc, m->bytes, m->len);
     return RN_OK;
@@ -167,7 +174,7 @@ static int on_reply(struct apps *a, struct app_call *c, const struct up_msg *m) 
       begin_pieces(a, c, m);
     return RN_OK;
   }
-  struct rn_call *rpc = end_call(a, c, false);
+  struct rn_call *rpc = end_call(a, c, RPCNET_CODE_OK);
   if (rpc != NULL)
     rn_call_reply(rpc, m->bytes, m->len);
   return RN_OK;
@@ -193,6 +200,13 @@ static int on_ahead(struct app_call *c, const struct up_msg *m) {
   c->entry.has_spoken = true;
   if (c->rpc != NULL && rn_call_send_metadata(c->rpc) != RN_OK)
     apps_up_ended(c);
+  return RN_OK;
+}
+
+static int on_occupy(struct apps *a, struct app_call *c, const struct up_msg *m) {
+  if (m->len > 0 || m->head.value > RN_ATTACH_OCCUPY_MAX)
+    return RN_ERR_CORRUPT;
+  rn_admission_occupy(&a->admission, &c->entry, (uint32_t)m->head.value);
   return RN_OK;
 }
 
@@ -247,7 +261,7 @@ static int on_item(struct apps *a, struct app_call *c, const struct up_msg *m) {
 static int on_stream_end(struct apps *a, struct app_call *c, const struct up_msg *m) {
   if (!c->is_stream || m->len > 0 || (c->up_left > 0 && c->rpc != NULL))
     return RN_ERR_CORRUPT;
-  struct rn_call *rpc = end_call(a, c, false);
+  struct rn_call *rpc = end_call(a, c, RPCNET_CODE_OK);
   if (rpc != NULL)
     rn_call_end(rpc);
   return RN_OK;
@@ -303,6 +317,8 @@ static int take(struct apps *a, struct attached *app, uint16_t type, const struc
     return on_ahead(c, m);
   case RN_UP_OFFER:
     return apps_room_offer(a, c, m);
+  case RN_UP_OCCUPY:
+    return on_occupy(a, c, m);
   case RN_UP_FINISHED:
     return apps_room_finished(a, c);
   default:

@@ -71,8 +71,10 @@ static bool has_offer(const struct rn_bal_worker *w) {
   return memcmp(&w->offer, &(struct rn_offer){ 0 }, sizeof(w->offer)) != 0;
 }
 
+/* Workers of version 0.1.2 have no digest, and their filter may hide a difference. */
 static bool are_alike(const struct rn_bal_worker *a, const struct rn_bal_worker *b) {
-  return memcmp(&a->offer, &b->offer, sizeof(a->offer)) == 0 && has_offer(a);
+  return a->digest == b->digest && memcmp(&a->offer, &b->offer, sizeof(a->offer)) == 0 &&
+         has_offer(a);
 }
 
 /* Whether some[] has w itself, or `enough` workers that announce the same methods. */

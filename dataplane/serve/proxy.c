@@ -7,6 +7,7 @@
 #include "dataplane/serve/worker_meters.h"
 #include "dataplane/trace.h"
 #include "util/err.h"
+#include "util/layout.h"
 #include "wait/retry.h"
 #include "wire/rpc.h"
 
@@ -67,6 +68,8 @@ struct rn_proxy {
   uint32_t in_use_count;
   struct rn_worker_meters meters;
   uint64_t refreshed_ns;
+  struct rn_outcomes outcomes; /* `scope` is a route's place */
+  uint64_t name_seed;
 };
 
 /* ---- slots ---- */
@@ -106,6 +109,32 @@ static void slot_give(struct rn_proxy *f, uint32_t number) {
 static const struct slot *slot_of(const struct rn_proxy *f, uint32_t number) {
   const struct slot *s = &f->slots[number & SLOT_MASK];
   return (number ^ s->used << SEAT_BITS) >> SEAT_BITS == 0 ? s : NULL;
+}
+
+/* ---- outcomes, which all lcores share ---- */
+
+static __attribute__((noinline)) void hear_outcomes(struct rn_proxy *f) {
+  for (struct rn_outcome o; rn_outcomes_next(&f->outcomes, &o);) {
+    if (f->routes[o.scope].is_used)
+      rn_bal_heard(f->routes[o.scope].bal, &o);
+  }
+}
+
+static void tell_outcome(struct rn_proxy *f, const struct slot *s, enum rn_bal_reply reply) {
+  const uint64_t now_ns = rn_wheel_now(f->wheel);
+  if (f->outcomes.log == NULL || reply == RN_BAL_UNKNOWN_METHOD ||
+      (reply <= RN_BAL_BEGUN && !rn_bal_watches(f->routes[s->route].bal, &s->ticket, now_ns)))
+    return;
+  struct rn_outcome o = rn_bal_outcome_of(&s->ticket, reply, now_ns);
+  o.scope = s->route;
+  rn_outcomes_tell(&f->outcomes, o);
+}
+
+static void judge(struct rn_proxy *f, struct slot *s, enum rn_bal_reply reply) {
+  if (rn_outcomes_has_news(&f->outcomes))
+    hear_outcomes(f);
+  tell_outcome(f, s, reply);
+  rn_bal_replied(f->routes[s->route].bal, &s->ticket, reply, rn_wheel_now(f->wheel));
 }
 
 /* ---- what the forwarder asks ---- */
@@ -154,6 +183,8 @@ static int pick(struct rn_proxy *f, const struct rn_forward_question *q, uint32_
   struct rn_bal *b = r->bal;
   const uint64_t now_ns = rn_wheel_now(f->wheel);
   struct rn_bal_tried tried = { 0 };
+  if (rn_outcomes_has_news(&f->outcomes))
+    hear_outcomes(f);
   if (awaits_better(b, q->choice))
     return RN_ERR_NOENT;
   for (uint32_t i = 0; i < q->tried_count; i++) {
@@ -206,7 +237,8 @@ static int on_pick(void *ctx, const struct rn_forward_question *q, uint32_t *wor
   return err;
 }
 
-/* Dials workers without a connection, so that a later question finds them. */
+/* except NULL: a worker counts also without a connection. Else those without one are dialled, so
+ * that a later question finds them. */
 static bool on_has_worker(void *ctx, const struct rn_forward_question *q,
                           const struct rn_addr *except) {
   struct rn_proxy *f = ctx;
@@ -215,12 +247,17 @@ static bool on_has_worker(void *ctx, const struct rn_forward_question *q,
   struct rn_quic_conn *c;
   for (uint32_t i = 0; set != NULL && i < set->count; i++) {
     const struct rn_bal_worker *w = &rn_worker_set_workers(set)[i];
-    if ((w->flags & (RN_BAL_DRAINING | RN_BAL_EJECTED)) == 0 && !rn_addr_eq(&w->addr, except) &&
-        (key == 0 || !rn_offer_lacks(&w->offer, key)) &&
-        rn_pool_get(f->pool, &w->addr, NULL, &c) == RN_OK)
+    if ((w->flags & RN_BAL_DRAINING) != 0 || (key != 0 && rn_offer_lacks(&w->offer, key)))
+      continue;
+    if (except == NULL || ((w->flags & RN_BAL_EJECTED) == 0 && !rn_addr_eq(&w->addr, except) &&
+                           rn_pool_get(f->pool, &w->addr, NULL, &c) == RN_OK))
       return true;
   }
   return false;
+}
+
+static bool on_is_offered(void *ctx, const struct rn_forward_question *q) {
+  return on_has_worker(ctx, q, NULL);
 }
 
 static uint64_t on_key(void *ctx, uint32_t worker) {
@@ -268,7 +305,7 @@ static void count_error(struct rn_proxy *f, struct slot *s, enum rn_bal_reply re
                         enum rpcnet_code code) {
   struct rn_bal *b = f->routes[s->route].bal;
   const uint64_t ejections = rn_bal_stats(b)->ejected;
-  rn_bal_replied(b, &s->ticket, reply, rn_wheel_now(f->wheel));
+  judge(f, s, reply);
   rn_meter_code(&f->meters.of[s->meter_idx], code);
   if (rn_bal_stats(b)->ejected != ejections)
     rn_worker_meters_ejected(&f->meters, s->meter_idx);
@@ -280,7 +317,7 @@ static bool on_replied(void *ctx, uint32_t worker, const struct rn_forward_reply
   struct rn_bal *b = f->routes[s->route].bal;
   s->mute = false;
   if (r->code == RPCNET_CODE_OK) {
-    rn_bal_replied(b, &s->ticket, RN_BAL_RESULT, rn_wheel_now(f->wheel));
+    judge(f, s, r->goes_on ? RN_BAL_BEGUN : RN_BAL_RESULT);
     return false;
   }
   s->timed_out = r->code == RPCNET_CODE_DEADLINE_EXCEEDED &&
@@ -335,6 +372,8 @@ static void on_ended(void *ctx, uint32_t worker, enum rn_forward_outcome how, ui
   const bool failed =
       how != RN_FORWARD_ANSWERED && how != RN_FORWARD_DROPPED && how != RN_FORWARD_TURNED_BACK;
   const uint64_t ejections = how != RN_FORWARD_ANSWERED ? rn_bal_stats(b)->ejected : 0;
+  if (rn_bal_is_silence(&s->ticket, outcomes[how]))
+    tell_outcome(f, s, RN_BAL_SILENCE);
   rn_bal_done(b, &s->ticket, outcomes[how], now_ns);
   if (failed)
     rn_meter_code(&f->meters.of[s->meter_idx],
@@ -369,6 +408,7 @@ static void on_answered(void *ctx, const struct rn_forward_times *t) {
 static const struct rn_forward_ops ops = { .route = on_route,
                                            .pick = on_pick,
                                            .gone_ns = on_gone,
+                                           .is_offered = on_is_offered,
                                            .has_worker = on_has_worker,
                                            .key_of = on_key,
                                            .waited = on_waited,
@@ -412,6 +452,12 @@ size_t rn_proxy_footprint(const struct rn_topo *t) {
   return t->config.director.enabled ? layout_of(t).total : 0;
 }
 
+/* For max_per_worker: a count for each route and worker. */
+static size_t places_bytes(const struct rn_topo *t) {
+  return rn_round64(rn_places_shared_bytes(
+      t->lcore_count, t->config.director.enabled ? RN_DIRECTOR_PLACES * RN_LOAD_SLOTS_MAX : 0));
+}
+
 /* ---- routes ---- */
 
 /* The workers of a route; NULL: they are not known yet, or the route forwards no calls. */
@@ -446,7 +492,7 @@ void rn_proxy_changed(struct rn_proxy *f, uint32_t place) {
   if (workers_of(f, place) == NULL)
     return;
   rn_upstream_revive(f->pool, workers_of(f, place));
-  rn_dispatch_changed(rn_forward_dispatch(f->forward));
+  rn_forward_changed(f->forward);
   keep_warm(f);
   rn_worker_meters_assign(&f->meters, f->in_use, f->in_use_count);
 }
@@ -467,6 +513,7 @@ static void begin_route(struct rn_proxy *f, uint32_t place, const struct rn_conf
                                .has_many = strchr(cfg->method, '*') != NULL,
                                .calls = calls },
                        .bal = rn_director_bal(f->director, place) };
+  rn_bal_name_seed(r->bal, f->name_seed);
   int err = rn_budget_init(&r->budget, &budget);
   RN_ASSERT(err == RN_OK);
 }
@@ -525,12 +572,15 @@ int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director
                           .free_first = UINT32_MAX,
                           .free_last = UINT32_MAX };
   rn_worker_meters_init(&f->meters, &env->page->workers);
+  rn_outcomes_init(&f->outcomes,
+                   shared != NULL ? (void *)((uint8_t *)shared + places_bytes(env->topo)) : NULL,
+                   env->topo->lcore_count, env->lcore_idx);
   int err = rn_upstream_init(base + l.pool, env, WAITERS, &f->pool);
   struct rn_forward_params fp = {
     .places = { .shared = shared, .lcores = env->topo->lcore_count, .lcore_idx = env->lcore_idx },
     .grace_ns = &env->topo->config.director.grace_ns,
     .limits = forward_limits(env->topo),
-    .config = { .replay_bytes = REPLAY_BYTES },
+    .config = { .replay_bytes = REPLAY_BYTES, .learns_marks = true },
     .quic = env->quic,
     .pool = f->pool,
     .server = env->rpc,
@@ -538,10 +588,13 @@ int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director
     .ctx = f
   };
   env->rand(NULL, fp.hash_key, sizeof(fp.hash_key));
+  f->name_seed =
+      rn_outcomes_seed(&f->outcomes, rn_bal_key((const char *)fp.hash_key, sizeof(fp.hash_key)));
   if (err == RN_OK)
     err = rn_forward_init(base + l.forward, &fp, &f->forward);
   if (err != RN_OK)
     return err;
+  rn_rpc_server_add_holder(env->rpc, rn_forward_holder(f->forward));
   take_routes(f);
   *out = f;
   return RN_OK;
@@ -565,10 +618,8 @@ int rn_proxy_check(const struct rn_proxy *f) {
 
 static bool is_needed(const struct rn_config *c) { return rn_upstream_is_needed(c, false); }
 
-/* For max_per_worker: a count for each route and worker. */
 static size_t shared_bytes(const struct rn_topo *t) {
-  return rn_places_shared_bytes(
-      t->lcore_count, t->config.director.enabled ? RN_DIRECTOR_PLACES * RN_LOAD_SLOTS_MAX : 0);
+  return places_bytes(t) + sizeof(struct rn_outcome_log);
 }
 
 static int init(void *self, const struct rn_module_env *env, void *shared) {

@@ -22,7 +22,7 @@
  * that error and returns 1. Once the application runs, an error only makes one function fail.
  *
  * Threads: an application belongs to the thread that opened it. Handlers may add and remove methods
- * in each thread that the library started. All other threads may use rpcnet_app_stop only. The
+ * in each thread that the library started. All other threads may only stop or drain it. The
  * library starts no thread unless `threads` in the options is 2 or more.
  *
  * Node restarts: the calls in progress are cancelled, and the library attaches again by itself. It
@@ -127,6 +127,13 @@ struct rpcnet_app *rpcnet_app_open(const char *socket, const struct rpcnet_app_o
 int rpcnet_app_concurrency(struct rpcnet_app *app, const char *methods, uint32_t places,
                            const char *group);
 
+/* For a handler that runs calls in batches. Makes this call hold `slots` slots of its method's
+ * concurrency until it is finished, as far as they are free. A batch that begins with fewer calls
+ * than it has room for can so keep further calls waiting in the node. There they survive a crash,
+ * go to other processes, and are shed under overload. This does nothing on a node that lacks it.
+ * Returns RPCNET_OK, or RPCNET_CLOSED if the call is finished. */
+int rpcnet_call_occupy(struct rpcnet_call *c, uint32_t slots);
+
 /* Gives the node a copy of a method's description, before you add the method. The node then answers
  * rpcnet.describe even while all threads are in handlers. The code of rpcnet-gen calls this. Serve
  * SERVICE.rpcnet.describe too: it answers for older nodes, and beyond 1,024 descriptions or 4 MiB.
@@ -157,8 +164,8 @@ int rpcnet_app_remove(struct rpcnet_app *app, const char *name);
  * application has no such method, or if the node refuses to take it again. */
 int rpcnet_app_pause(struct rpcnet_app *app, const char *name, int paused);
 
-/* Runs handlers until SIGTERM, SIGINT or rpcnet_app_stop. Then it takes no new calls, waits until
- * those in progress are finished, and closes the application. Returns the exit status for main: 0,
+/* Runs handlers until SIGTERM, SIGINT or rpcnet_app_stop. Then it waits until the calls in
+ * progress are finished, and closes the application. Returns the exit status for main: 0,
  * or 1 after an error or if calls were left without an answer. Prints errors on stderr; no other
  * function prints anything.
  * It handles both signals itself, unless they are ignored. The same signal a second time ends the
@@ -180,6 +187,11 @@ int rpcnet_app_process(struct rpcnet_app *app, uint32_t max);
  * node hears of it at once, even while handlers block. Calls that no handler has seen go back to
  * the node, unless it cannot pass them on. You may use it in any thread and in signal handlers. */
 void rpcnet_app_stop(struct rpcnet_app *app);
+
+/* As rpcnet_app_stop, but still takes the calls that no other application serves, if they cannot
+ * prolong the wait: their deadline is no later than that of a call in progress. rpcnet_app_run does
+ * this at a signal. Of the two functions, only the first that you use has an effect. */
+void rpcnet_app_drain(struct rpcnet_app *app);
 
 /* Ends the application at once and cancels its calls. Threads that still have such a call finish it
  * as usual. Not for use in handlers. app may be NULL. */

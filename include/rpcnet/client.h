@@ -385,6 +385,11 @@ struct rpcnet_call_options {
    * must call no function of this library. Such a stream's `ready` is also called when a large item
    * has been sent. Default: all may come */
   int (*admit)(void *user, size_t bytes);
+
+  /* For a proxy whose client has named no deadline: the most time of the call, in place of the
+   * default. Unlike with `timeout_ms`, servers then expect that the client may hang up earlier. It
+   * counts only if `timeout_ms` is 0. Default: 30 s for a unary call, none for a stream */
+  uint64_t limit_ms;
 };
 
 /* Makes the client ask each `admit` again that has returned 0, when it is next driven. */

@@ -49,6 +49,10 @@
  *                                    <---  AHEAD            a stream's metadata so far leaves now
  *                                    <---  GIVE_BACK text   as ERROR, but the call may be retried
  *
+ * Version 7 adds:
+ *
+ *                                    <---  OCCUPY slots     the call takes more slots of its group
+ *
  * RN_ATTACH_WINDOW limits the items of each direction.
  *
  * The application ends each call, exactly once. If the bytes are longer than a piece
@@ -72,7 +76,7 @@
 
 /* Raise it with every change of this file that an application with an older library would not
  * understand. */
-#define RN_ATTACH_VERSION       6u
+#define RN_ATTACH_VERSION       7u
 #define RN_ATTACH_VERSION_LEAST 1u /* node and library still speak it */
 
 #define RN_ATTACH_LCORES_MAX 32u
@@ -127,8 +131,11 @@ enum rn_attach_up {
   RN_UP_ABORT,    /* as ERROR, but the application ends the stream later */
   RN_UP_AHEAD,
   RN_UP_GIVE_BACK, /* value: the flags below */
+  RN_UP_OCCUPY,    /* value: the slots that the call holds in all, up to RN_ATTACH_OCCUPY_MAX */
   RN_UP_COUNT
 };
+
+#define RN_ATTACH_OCCUPY_MAX 65536u
 
 #define RN_ATTACH_MAY_HAVE_RUN 1u
 #define RN_ATTACH_STOPPING     2u /* LEAVE is on its way */

@@ -9,7 +9,7 @@
  *                                        <---   DONE: calls may come from now on; or REFUSED
  *   FORGET   number                      --->
  *                                        <---   DONE: no new calls of it; those in progress go on
- *   LEAVE                                --->   no new calls at all
+ *   LEAVE    number                      --->   no new calls, except as a last resort
  *                                        <---   DONE, when the last call has ended
  *
  * The attachment lasts as long as the connection. WELCOME comes with descriptors, which the
@@ -45,7 +45,8 @@ struct rn_attach_msg {
   uint16_t version_least; /* HELLO: the lowest */
   /* SERVE, FORGET and their answers: number of the method, 0..RN_ATTACH_METHODS_MAX - 1, chosen by
    * the application. WELCOME: number of the attachment. HELLO: the application's drain time in
-   * milliseconds; 0: not declared. */
+   * milliseconds; 0: not declared. LEAVE, from version 7 on: for this many milliseconds it takes the
+   * calls of wait/last_resort.h. */
   uint32_t number;
   uint16_t kind; /* SERVE: enum rn_attach_kind. FORGET, from version 6 on: 1 if it is a pause */
   /* SERVE: 1: a call may be handled more than once. So if the application dies, another application

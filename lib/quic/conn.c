@@ -640,6 +640,7 @@ uint32_t rn_quic_conn_stream_count(const struct rn_quic_conn *c) {
 struct rn_identity *rn_quic_conn_peer(const struct rn_quic_conn *c) { return c->tls.peer; }
 bool rn_quic_conn_has_blocks(const struct rn_quic_conn *c) { return c->tls.blocks; }
 bool rn_quic_conn_has_claims(const struct rn_quic_conn *c) { return c->tls.peer_has_claims; }
+bool rn_quic_conn_has_marks(const struct rn_quic_conn *c) { return c->tls.peer_has_marks; }
 bool rn_quic_conn_is_server(const struct rn_quic_conn *c) { return c->server; }
 bool rn_quic_conn_is_ready(const struct rn_quic_conn *c) {
   /* Stream events of the datagram that completes the handshake come before conn_ready. */

@@ -221,6 +221,12 @@ void rn_quic_drain(struct rn_quic *q) {
   }
 }
 
+void rn_quic_drain_takes(struct rn_quic_stream *s) {
+  if (s->id >= s->conn->untaken_id)
+    s->conn->untaken_id = s->id + 4;
+  s->conn->is_owed = true;
+}
+
 bool rn_quic_drain_waits(const struct rn_quic *q) {
   const bool is_early = clock_ns(q) < q->drain_ns + RN_QUIC_SILENT_NS;
   for (const struct rn_quic_conn *c = q->conns; c < q->conns + q->conn_fresh; c++) {

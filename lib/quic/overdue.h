@@ -20,6 +20,8 @@ void rn_quic_stream_break_off_with(struct rn_quic_stream *s, uint32_t code);
 
 /* Begins a drain, which includes rn_quic_take_no_streams. */
 void rn_quic_drain(struct rn_quic *q);
+/* The owner takes the peer's stream s in spite of the drain. */
+void rn_quic_drain_takes(struct rn_quic_stream *s);
 /* Whether a client may still lack a response to a call from before the drain. That lasts until it
  * acknowledges the response, or its connection ends. Looks at each connection. */
 bool rn_quic_drain_waits(const struct rn_quic *q);

@@ -376,6 +376,8 @@ bool rn_quic_conn_has_blocks(const struct rn_quic_conn *c);
 bool rn_quic_stream_has_blocks(const struct rn_quic_stream *s);
 /* Whether the server has announced that it takes claims (docs/reference/claims.md). */
 bool rn_quic_conn_has_claims(const struct rn_quic_conn *c);
+/* The same for RN_TRAIT_IF_MARKED. */
+bool rn_quic_conn_has_marks(const struct rn_quic_conn *c);
 
 /* Client role, before the next rn_quic_tx after the dial: lets streams be opened at once, and their
  * bytes go with the first flight (0-RTT, RFC 9001 section 4.6). False: there is no unused ticket of

@@ -43,6 +43,15 @@ void rn_call_send_back(struct rn_call *c, const struct rn_status *why) {
     call_done(c);
 }
 
+uint8_t rn_call_traits(const struct rn_call *c) { return call_traits(c); }
+
+void rn_call_refuse_unmarked(struct rn_call *c) {
+  const struct rn_status st =
+      rn_reason_status(RN_REASON_APP_UNMARKED, RN_HAS(NOT_RUN) | RN_HAS(UNMARKED));
+  c->v->stats.unmarked++;
+  rn_call_send_back(c, &st);
+}
+
 /* ---- claims ---- */
 
 static void on_claim_cancel(struct rn_call *c) { c->claimed->cancel(c); }

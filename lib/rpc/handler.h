@@ -215,6 +215,10 @@ bool rn_call_may_turn_back(const struct rn_call *c);
 /* Ends such a call, so that it goes to another worker. Without NOT_RUN it may have run, but can be
  * retried, and `why` is its error if it is not. */
 void rn_call_send_back(struct rn_call *c, const struct rn_status *why);
+/* The same for a call with RN_TRAIT_IF_MARKED whose handler lacks the mark. */
+void rn_call_refuse_unmarked(struct rn_call *c);
+/* The bits of enum rn_trait. */
+uint8_t rn_call_traits(const struct rn_call *c);
 /* Tells the dispatcher how many calls it may send. False: there is no memory for that.
  * calls 0: it still waits, and others have got places. */
 bool rn_claim_grant(struct rn_call *c, uint32_t calls);

@@ -93,7 +93,10 @@ static void reply_reason(struct rn_call *c, enum rn_reason why, uint32_t has, ui
 }
 
 void reply_refusal(struct rn_call *c, enum rn_reason why, uint64_t *counter) {
-  reply_reason(c, why, RN_HAS(NOT_RUN) | (why == RN_REASON_NO_MEMORY ? RN_HAS(NO_ROOM) : 0),
+  const bool still_admits = why == RN_REASON_DRAINING && c->v->stats.drain_admits != 0;
+  reply_reason(c, why,
+               RN_HAS(NOT_RUN) | (why == RN_REASON_NO_MEMORY ? RN_HAS(NO_ROOM) : 0) |
+                   (still_admits ? RN_HAS(STILL_ADMITS) : 0),
                counter);
 }
 

@@ -31,10 +31,27 @@ static void request_begin(struct rn_call *c, const struct rn_wire_request *r, ui
   c->watched = v->watch->begun(v->watch->ctx, &b);
 }
 
+/* Whether the drain refuses c, a call of this handler. */
+static inline bool is_drained(struct rn_call *c, const struct rn_handler *h) {
+  return c->v->stats.draining != 0 && !drain_admits_to(c, h);
+}
+
+/* A handler with `admit` has several processes, and looks at the trait itself. */
+static inline bool lacks_mark(const struct rn_call *c, const struct rn_rpc_method *m) {
+  return (call_traits(c) & RN_TRAIT_IF_MARKED) != 0 && m != NULL && m->h->admit == NULL &&
+         !m->h->is_idempotent && c->v->stats.draining == 0;
+}
+
+static __attribute__((noinline)) void refuse_unmarked(struct rn_call *c,
+                                                      const struct rn_rpc_method *m) {
+  c->h = m->h;
+  c->meter_idx = m->meter_idx;
+  rn_call_refuse_unmarked(c);
+}
+
 /* Whether the handler of m decides when this request may begin. */
-static inline bool has_gate(const struct rn_rpc_server *v, const struct rn_rpc_method *m,
-                            size_t params_bytes) {
-  return m != NULL && m->h->admit != NULL && v->stats.draining == 0 &&
+static inline bool has_gate(struct rn_call *c, const struct rn_rpc_method *m, size_t params_bytes) {
+  return m != NULL && m->h->admit != NULL && !is_drained(c, m->h) &&
          (m->lim.max_request_bytes == 0 || params_bytes <= m->lim.max_request_bytes);
 }
 
@@ -59,11 +76,15 @@ static inline void dispatch(struct rn_call *c, const struct rn_wire_request *r,
     gate_release(c);
     c->h = NULL;
   }
-  if (has_gate(v, m, r->params_bytes) && !c->gated && !gate_pass(c, m, true))
+  if (lacks_mark(c, m)) {
+    refuse_unmarked(c, m);
+    return;
+  }
+  if (!c->gated && has_gate(c, m, r->params_bytes) && !gate_pass(c, m, true))
     return;
   request_begin(c, r, m != NULL ? m->meter_idx : RN_METER_OTHER);
   v->stats.requests++;
-  if (m == NULL || (v->stats.draining != 0 && !c->gated)) {
+  if (m == NULL || (!c->gated && is_drained(c, m->h))) {
     refuse_unserved(c, r);
     return;
   }
@@ -128,7 +149,11 @@ static bool admit_head(struct rn_call *c, const uint8_t *buf, size_t head) {
       rn_rpc_methods_find(c->v->methods, RN_HANDLER_UNARY, (const char *)buf + UNARY_NAME_AT,
                           (size_t)rn_wire_u64(buf + 8));
   c->id = rn_wire_u64(buf);
-  if (rn_call_may_turn_back(c) && (m == NULL || c->v->stats.draining != 0)) {
+  if (lacks_mark(c, m)) {
+    refuse_unmarked(c, m);
+    return false;
+  }
+  if (rn_call_may_turn_back(c) && (m == NULL || is_drained(c, m->h))) {
     /* Refuses it now, while its dispatcher can still send it elsewhere. */
     const struct rn_wire_request r = { .id = c->id,
                                        .method = (const char *)buf + UNARY_NAME_AT,
@@ -137,7 +162,7 @@ static bool admit_head(struct rn_call *c, const uint8_t *buf, size_t head) {
     refuse_unserved(c, &r);
     return false;
   }
-  return !has_gate(c->v, m, params_bytes) || gate_pass(c, m, false);
+  return !has_gate(c, m, params_bytes) || gate_pass(c, m, false);
 }
 
 /* Reads a unary request and starts its handler. RN_OK: this is done, or the request was refused;
@@ -249,7 +274,7 @@ static bool diverts(const struct rn_rpc_server *v) {
 /* Whether the diversion may take a call of which len bytes are here. The diversion gives the credit
  * for all bytes. So a call that got credit before the diversion was set stays with the server. */
 static bool may_leave(const struct rn_call *c, size_t len) {
-  return diverts(c->v) && c->uncredited == len;
+  return c->v->diversion != NULL && c->uncredited == len;
 }
 
 static void *streaming_route(const struct rn_call *c, const uint8_t *buf, size_t len) {
@@ -424,7 +449,7 @@ static int feed_unary(struct rn_call *c, const uint8_t *buf, size_t len, bool fi
     return RN_OK;
   }
   void *route = may_leave(c, len) ? unary_route(v->diversion, buf, len) : NULL;
-  if (route == NULL)
+  if (route == NULL || (v->stats.draining != 0 && !drain_admits(c, RN_HANDLER_UNARY)))
     return read_unary(c, buf, len, rule, need);
   leave_with(c, route, RN_HANDLER_UNARY, buf, len, fin);
   return RN_OK;
@@ -440,7 +465,7 @@ static void refuse_stream(struct rn_call *c, const uint8_t *buf, enum rn_reason 
 /* A draining server refuses the call here: without the route, its bytes may read as anything. */
 static void divert_stream(struct rn_call *c, void *route, const uint8_t *buf, size_t len,
                           bool fin) {
-  if (c->v->stats.draining != 0)
+  if (c->v->stats.draining != 0 && !drain_admits(c, RN_HANDLER_STREAMING))
     refuse_stream(c, buf, RN_REASON_DRAINING);
   else if (call_passes(c, streaming_rules(c->v, buf, rn_wire_u32(buf), true)))
     leave_with(c, route, RN_HANDLER_STREAMING, buf, len, fin);
@@ -494,7 +519,7 @@ void request_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin) 
     c->need = need;
     break;
   case RN_RPC_STREAM:
-    if (c->v->stats.draining != 0) {
+    if (is_drained(c, h)) {
       refuse_stream(c, buf, RN_REASON_DRAINING);
       return;
     }

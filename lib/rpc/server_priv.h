@@ -13,6 +13,7 @@
  *   flow/        credit, and waiting for memory
  *   body.c       memory for requests and answers that do not fit one datagram */
 #pragma once
+#include "rpc/drain.h"
 #include "rpc/access.h"
 #include "rpc/flow/flow.h"
 #include "rpc/flow/reset.h"
@@ -86,30 +87,31 @@ struct body {
 
 struct rn_call {
   /* The fields above begun_ns are zero at first. */
-  uint8_t state;       /* enum call_state; written by call_set_state only */
-  uint8_t watched;     /* rn_rpc_watch.begun's number for it, or 0 */
-  uint16_t meter_idx;  /* from RUNNING or STREAMING on; not for gossip */
-  uint8_t outcome;     /* streaming: enum rn_rpc_outcome */
-  uint8_t code;        /* enum rpcnet_code: how it has ended */
-  uint8_t context_is;  /* enum call_context */
-  uint8_t turn;        /* enum call_turn */
-  uint8_t count;       /* enum call_count */
-  uint8_t head;        /* enum call_head */
-  uint8_t input;       /* enum call_input */
-  uint8_t output;      /* enum call_output */
-  bool blocks;         /* its ALPN name is rpcnet/1 */
-  bool gated;          /* its handler has seen it in `admit`, but not in `request` or `open` */
-  bool lasts : 1;      /* it has outlasted an event: `expiry` is initialised */
-  bool end_told : 1;   /* to the hooks */
-  bool has_run : 1;    /* rn_call_has_run */
-  bool held : 1;       /* rn_call_hold keeps the params */
-  bool busy : 1;       /* between server_enter and leave: DONE does not free it yet */
-  bool paused : 1;     /* streaming: the handler refused an item; no more until rn_call_resume */
-  bool short_name : 1; /* reading: its few bytes name a streaming method that nobody serves */
-  bool is_large : 1;   /* in rn_rpc_server.large */
-  bool has_flow : 1;   /* `flow` is initialised */
-  bool unwanted : 1;   /* it was refused before its last byte: its stream gets no more credit */
-  bool bare_items : 1; /* streaming: the caller has sent that field */
+  uint8_t state;        /* enum call_state; written by call_set_state only */
+  uint8_t watched;      /* rn_rpc_watch.begun's number for it, or 0 */
+  uint16_t meter_idx;   /* from RUNNING or STREAMING on; not for gossip */
+  uint8_t outcome;      /* streaming: enum rn_rpc_outcome */
+  uint8_t code;         /* enum rpcnet_code: how it has ended */
+  uint8_t context_is;   /* enum call_context */
+  uint8_t turn;         /* enum call_turn */
+  uint8_t count;        /* enum call_count */
+  uint8_t head;         /* enum call_head */
+  uint8_t input;        /* enum call_input */
+  uint8_t output;       /* enum call_output */
+  bool blocks;          /* its ALPN name is rpcnet/1 */
+  bool gated;           /* its handler has seen it in `admit`, but not in `request` or `open` */
+  bool lasts : 1;       /* it has outlasted an event: `expiry` is initialised */
+  bool end_told : 1;    /* to the hooks */
+  bool has_run : 1;     /* rn_call_has_run */
+  bool held : 1;        /* rn_call_hold keeps the params */
+  bool busy : 1;        /* between server_enter and leave: DONE does not free it yet */
+  bool paused : 1;      /* streaming: the handler refused an item; no more until rn_call_resume */
+  bool short_name : 1;  /* reading: its few bytes name a streaming method that nobody serves */
+  bool is_large : 1;    /* in rn_rpc_server.large */
+  bool has_flow : 1;    /* `flow` is initialised */
+  bool unwanted : 1;    /* it was refused before its last byte: its stream gets no more credit */
+  bool is_excepted : 1; /* from the drain */
+  bool bare_items : 1;  /* streaming: the caller has sent that field */
   const struct rn_handler *h;
   struct body *body;   /* bytes that have come and were not used up */
   struct body *answer; /* an answer in pieces, or one that waits for the peer */
@@ -185,12 +187,16 @@ struct rn_rpc_server {
   struct rn_metering metering;
   struct rn_meter unseen; /* until rn_rpc_server_meter */
   struct room room;
+  struct rn_drain_state drain;
 };
 
 static inline uint64_t server_now(const struct rn_rpc_server *v) { return rn_wheel_now(v->wheel); }
 
 static inline bool call_has_context(const struct rn_call *c) {
   return c->context_is >= CONTEXT_BORROWED;
+}
+static inline uint8_t call_traits(const struct rn_call *c) {
+  return call_has_context(c) ? c->context.traits : 0;
 }
 static inline bool call_waits(const struct rn_call *c) { return c->turn == TURN_AWAITED; }
 /* Whether the handler of a streaming call is offered items now. */
@@ -303,7 +309,8 @@ void call_tell_end(struct rn_call *c, const struct rn_status *st, uint64_t answe
 /* status.c: a failed item, the end marker, and a block before and behind them. */
 #define STATUS_END_BYTES (32 + 4 + sizeof(RN_WIRE_FAILED_TEXT) + 4 + RN_BLOCK_BYTES_MAX)
 #define STATUS_FOR_RETRY                                                                           \
-  (RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE) | RN_HAS(NO_ROOM) | RN_HAS(IDEMPOTENT) | RN_HAS(ATTEMPTS))
+  (RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE) | RN_HAS(NO_ROOM) | RN_HAS(IDEMPOTENT) | RN_HAS(ATTEMPTS) |  \
+   RN_HAS(UNMARKED) | RN_HAS(STILL_ADMITS))
 /* len: at most UINT16_MAX. */
 static inline struct rn_status status_of(enum rpcnet_code code, const char *text, size_t len) {
   return (struct rn_status){ .has = RN_HAS(CODE) | RN_HAS(TEXT),
@@ -347,6 +354,11 @@ static inline bool gate_pass(struct rn_call *c, const struct rn_rpc_method *m, b
 void gate_release(struct rn_call *c);
 /* The context of the READING call c has the field CLAIM. */
 void gate_claim(struct rn_call *c);
+
+/* drain.c: whether the draining server admits c, which is a call of this kind. */
+bool drain_admits(struct rn_call *c, enum rn_handler_kind kind);
+/* The same for a call that the server would serve itself. */
+bool drain_admits_to(struct rn_call *c, const struct rn_handler *h);
 
 /* streaming.c */
 void streaming_open(struct rn_call *c, const struct rn_handler *h);

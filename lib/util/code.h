@@ -17,3 +17,9 @@ static inline bool rn_code_counts_as_failure(uint32_t code) {
   const uint32_t failures = 1u << 2 | 1u << 4 | 1u << 12 | 1u << 13 | 1u << 14 | 1u << 15;
   return (failures >> rn_code_known(code) & 1) != 0;
 }
+
+/* Whether a handler's error counts against its process and its worker. A full disk or GPU is no
+ * failure of the service, but its peers may do better. */
+static inline bool rn_code_blames_peer(uint32_t code) {
+  return rn_code_counts_as_failure(code) || code == RN_CODE_EXHAUSTED;
+}

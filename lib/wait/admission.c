@@ -80,6 +80,7 @@ static enum rn_verdict refusal(struct rn_admission *a, const struct rn_entry *e,
     why = RN_TURNED_BACK;
   a->stats.turned_back += why == RN_TURNED_BACK;
   a->stats.shed += why == RN_SHED;
+  a->stats.expired += why == RN_EXPIRED;
   a->stats.full += why == RN_QUEUE_FULL;
   return why;
 }
@@ -153,8 +154,10 @@ void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e) {
       ((d->limit.most | d->limit.misses | d->limit.elsewhere) == 0 && is_still))
     return;
   /* Silent callers that have waited at a dispatcher give up at any age here. */
-  if (ran && (missed || (e->w.is_silent && now_ns - e->placed_ns > d->limit.base_ns)))
-    rn_limit_missed(&d->limit, sample_of(e), now_ns - e->w.since_ns, now_ns);
+  if (!ran || !(missed || (e->w.is_silent && now_ns - e->placed_ns > d->limit.base_ns)))
+    return;
+  d->limits_silent = e->w.is_silent || (d->limits_silent && d->limit.most != 0);
+  rn_limit_missed(&d->limit, sample_of(e), now_ns - e->w.since_ns, now_ns);
 }
 
 /* ---- the backlog ---- */
@@ -236,6 +239,9 @@ static bool is_held(struct rn_queue_entry *w) {
   const struct rn_admission *a = e->desk->admission;
   if (!e->is_claim && a->p.ops->is_stalled != NULL && a->p.ops->is_stalled(a->p.ctx, e))
     return true;
+  if (admission_has_only_leavers(a, e->desk) &&
+      (a->p.ops->last_resorts(a->p.ctx, e) & a->open) == 0)
+    return true;
   if (!e->is_stream) /* a stream stays open for as long as its client likes */
     return false;
   const struct desk_size s = admission_size(a, e->desk);
@@ -254,7 +260,8 @@ static struct rn_entry *grant_of(const struct rn_desk *d, uint32_t client) {
 
 /* Ends the claim. e takes its place over, unless it has none, or its runner has left. */
 static void use_grant(struct rn_admission *a, struct rn_entry *e, struct rn_entry *claim) {
-  if (claim->has_runner && ((e->desk->runners & a->open) >> claim->runner & 1) != 0) {
+  if (claim->has_runner && e->desk->runners != 0 &&
+      (admission_runners(a, e->desk) >> claim->runner & 1) != 0) {
     e->runner = claim->runner;
     e->has_place = claim->has_place;
     e->group = claim->group;

@@ -41,11 +41,14 @@ enum rn_entry_state { RN_ENTRY_NEW, RN_ENTRY_WAITING, RN_ENTRY_GRANTED, RN_ENTRY
 struct rn_desk {
   uint64_t runners;  /* that serve it, a bit for each */
   uint64_t declared; /* of these: those at which it needs a place */
+  uint64_t barred;   /* of these: those that get calls only if no other does. The owner sets it */
+  uint64_t leavers;  /* runners that have served it and still drain: rn_desk_retire */
   uint32_t running;  /* entries that have a runner */
   uint32_t claims;   /* entries of the queue that are claims */
   uint32_t promised; /* calls that the present grants allow */
   uint32_t method;   /* a hash of its name, the same on all lcores. The owner sets it */
   struct rn_limit limit;
+  bool limits_silent; /* callers without a named deadline were among those that were late */
   struct rn_overload overload;
   struct rn_batch batch; /* kept only while it has several runners */
   struct rn_pace pace;   /* the same; one for all of them */
@@ -73,6 +76,7 @@ struct rn_entry {
   uint16_t group;     /* whose place it has */
   uint16_t room;      /* claim: calls that its grant allows */
   uint16_t at_runner; /* open calls of its runner, with itself; 0: the desk had one runner */
+  uint32_t extra;     /* further places of the group that it holds */
   uint32_t among;     /* rn_limit_sample */
   uint64_t placed_ns;
   struct rn_queue_entry w;
@@ -87,7 +91,7 @@ struct rn_admission_ops {
   /* A claim is GRANTED: its client may send e->room calls. Once before that, e->room may be 0:
    * the claim is still WAITING, and other calls have got places. */
   void (*grant)(void *ctx, struct rn_entry *e);
-  /* e has left. A call: RN_TURNED_BACK, RN_SHED or RN_QUEUE_FULL. A claim: RN_PLACED if a call has
+  /* e has left. A call: RN_TURNED_BACK, RN_SHED, RN_EXPIRED or RN_QUEUE_FULL. A claim: RN_PLACED if a call has
    * used it. */
   void (*end)(void *ctx, struct rn_entry *e, enum rn_verdict why);
   /* The round-trip time to e's client. */
@@ -100,6 +104,8 @@ struct rn_admission_ops {
   bool (*sleeps)(void *ctx, uint32_t runner);
   /* Whether e's caller has stalled in a place, and so gets no other for now. May be NULL. */
   bool (*is_stalled)(void *ctx, const struct rn_entry *e);
+  /* Those of the desk's leavers that admit e. Asked only while it has leavers, but no runners. */
+  uint64_t (*last_resorts)(void *ctx, const struct rn_entry *e);
 };
 
 struct rn_runner {
@@ -146,6 +152,8 @@ void rn_admission_open(struct rn_admission *a, uint32_t runner, bool is_open);
 /* The runner serves the desk from now on. group: below RN_GROUPS, or RN_GROUP_FREE. */
 void rn_desk_serve(struct rn_desk *d, uint32_t runner, uint32_t group, uint32_t places);
 void rn_desk_forget(struct rn_desk *d, uint32_t runner);
+/* The runner drains. While it is open, it may get the calls that no other runner serves. */
+void rn_desk_retire(struct rn_desk *d, uint32_t runner);
 
 /* A call has come, or has left and needs a place again. Any verdict but RN_UNSERVED. Unless it is
  * RN_PLACED or RN_WAITS, e is still NEW. */
@@ -159,6 +167,8 @@ enum rn_verdict rn_admission_claim(struct rn_admission *a, struct rn_entry *e, u
 void rn_admission_answered(struct rn_admission *a, const struct rn_entry *e);
 void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e);
 void rn_admission_failed(struct rn_admission *a, const struct rn_entry *e); /* by its handler */
+/* Makes a PLACED call hold up to this many places of its group, as far as they are free. */
+void rn_admission_occupy(struct rn_admission *a, struct rn_entry *e, uint32_t places);
 /* The handler has finished, but the call is still open. Gives back its places. */
 void rn_admission_vacate(struct rn_admission *a, struct rn_entry *e);
 /* Moves a PLACED call that has not begun to one of these runners. False: none has a free slot. */

@@ -37,7 +37,16 @@ void rn_desk_serve(struct rn_desk *d, uint32_t runner, uint32_t group, uint32_t 
 void rn_desk_forget(struct rn_desk *d, uint32_t runner) {
   d->runners &= ~bit_of(runner);
   d->declared &= ~bit_of(runner);
+  d->barred &= ~bit_of(runner);
+  d->leavers &= ~bit_of(runner);
   d->admission->places.is_due = true;
+}
+
+void rn_desk_retire(struct rn_desk *d, uint32_t runner) {
+  const uint64_t declared = d->declared;
+  rn_desk_forget(d, runner);
+  d->declared = declared;
+  d->leavers |= bit_of(runner);
 }
 
 /* ---- taking ---- */
@@ -83,7 +92,7 @@ static inline uint32_t least_busy(struct rn_admission *a, const struct rn_desk *
                                   uint64_t turn_ns) {
   const bool shared = is_shared(a, d);
   uint32_t best = RN_RUNNERS, least = UINT32_MAX;
-  for (uint64_t left = d->runners & a->open; left != 0; left &= left - 1) {
+  for (uint64_t left = admission_runners(a, d); left != 0; left &= left - 1) {
     const uint32_t i = (uint32_t)__builtin_ctzll(left), own = a->runners[i].open;
     const uint32_t all = shared ? rn_places_used(&a->places, i) : 0;
     const uint32_t rank = (all > own ? all : own) * RN_RUNNERS + (i ^ a->places.p.lcore_idx);
@@ -106,7 +115,7 @@ static inline uint32_t choose_runner(struct rn_admission *a, const struct rn_ent
     return least_busy(a, d, turn_ns);
   if (a->batch_ns == now_ns && a->batch_count < a->batch &&
       rn_batch_has_room(&d->batch, &d->pace, a->batch_count) &&
-      a->runners[last].open == a->batch_count && (d->runners & a->open & bit_of(last)) != 0 &&
+      a->runners[last].open == a->batch_count && (admission_runners(a, d) & bit_of(last)) != 0 &&
       a->p.ops->sleeps(a->p.ctx, last) && can_take(a, d, last, turn_ns)) {
     a->batch_count++;
     a->stats.batched++;
@@ -148,13 +157,14 @@ static bool meets_limit(const struct rn_admission *a, const struct rn_entry *e) 
   if (!a->is_adaptive)
     d->limit.most = 0;
   return rn_limit_room(&d->limit, d->running, admission_now(a)) == 0 &&
-         (e->w.is_silent || e->w.deadline_ns <= e->w.since_ns + 2 * d->limit.budget_ns);
+         ((e->w.is_silent && d->limits_silent) ||
+          e->w.deadline_ns <= e->w.since_ns + 2 * d->limit.budget_ns);
 }
 
 static __attribute__((noinline)) bool take_any(struct rn_admission *a, struct rn_entry *e,
                                                uint64_t turn_ns) {
   struct rn_desk *d = e->desk;
-  const uint64_t runners = d->runners & a->open;
+  const uint64_t runners = admission_runners(a, d);
   if (runners == 0 || (d->limit.most != 0 && meets_limit(a, e)))
     return false;
   uint32_t runner = (uint32_t)__builtin_ctzll(runners);
@@ -171,12 +181,21 @@ static __attribute__((noinline)) bool take_any(struct rn_admission *a, struct rn
   return seat(a, e, runner);
 }
 
+static __attribute__((noinline)) bool take_leaver(struct rn_admission *a, struct rn_entry *e,
+                                                  uint64_t turn_ns) {
+  const uint64_t open = a->open;
+  a->open &= a->p.ops->last_resorts(a->p.ctx, e);
+  const bool is_taken = take_any(a, e, turn_ns);
+  a->open = open;
+  return is_taken;
+}
+
 /* The usual case is one runner with room, which has at most a group that nobody waits for. */
 bool admission_take(struct rn_admission *a, struct rn_entry *e, uint64_t turn_ns) {
   const struct rn_desk *d = e->desk;
   const uint64_t runners = d->runners & a->open;
   if (runners == 0 || (runners & (runners - 1)) != 0)
-    return take_any(a, e, turn_ns);
+    return admission_has_only_leavers(a, d) ? take_leaver(a, e, turn_ns) : take_any(a, e, turn_ns);
   const uint32_t runner = (uint32_t)__builtin_ctzll(runners), group = d->groups[runner];
   const struct rn_runner *r = &a->runners[runner];
   if ((d->limit.most | r->places) != 0 || r->open >= r->easy ||
@@ -187,12 +206,20 @@ bool admission_take(struct rn_admission *a, struct rn_entry *e, uint64_t turn_ns
   return seat(a, e, runner);
 }
 
+void rn_admission_occupy(struct rn_admission *a, struct rn_entry *e, uint32_t places) {
+  while (e->group != 0 && e->extra + 1 < places &&
+         rn_places_take(&a->places, RN_RUNNERS + e->group, a->group_places[e->group]))
+    e->extra++;
+}
+
 /* ---- giving back ---- */
 
 void rn_admission_vacate(struct rn_admission *a, struct rn_entry *e) {
   if (e->has_place)
     rn_places_give(&a->places, e->runner);
   if (e->group != 0)
+    rn_places_give(&a->places, RN_RUNNERS + e->group);
+  for (; e->extra > 0; e->extra--)
     rn_places_give(&a->places, RN_RUNNERS + e->group);
   e->has_place = false;
   e->group = 0;
@@ -231,7 +258,7 @@ bool rn_admission_move(struct rn_admission *a, struct rn_entry *e, uint64_t runn
  * for a call that cannot use it. */
 bool admission_want(struct rn_admission *a, const struct rn_desk *d, uint64_t turn_ns) {
   bool was_passed = false;
-  for (uint64_t left = d->declared & a->open; left != 0; left &= left - 1) {
+  for (uint64_t left = d->declared & admission_runners(a, d); left != 0; left &= left - 1) {
     const uint32_t i = (uint32_t)__builtin_ctzll(left), group = d->groups[i];
     if (!has_room(a, i))
       continue;
@@ -270,7 +297,7 @@ bool rn_admission_others_wait(const struct rn_admission *a, const struct rn_entr
 struct desk_size admission_size(const struct rn_admission *a, const struct rn_desk *d) {
   const uint64_t now_ns = admission_now(a);
   struct desk_size s = { 0 };
-  for (uint64_t left = d->runners & a->open; left != 0;) {
+  for (uint64_t left = admission_runners(a, d); left != 0;) {
     const uint32_t group = d->groups[__builtin_ctzll(left)];
     uint32_t places = 0, free = 0;
     for (uint64_t rest = left; rest != 0; rest &= rest - 1) { /* the runners of this group */

@@ -9,6 +9,18 @@ static inline uint64_t admission_now(const struct rn_admission *a) {
   return rn_wheel_now(a->p.wheel);
 }
 
+/* The runners that may get the desk's calls now. */
+static inline uint64_t admission_runners(const struct rn_admission *a, const struct rn_desk *d) {
+  const uint64_t open = (d->runners != 0 ? d->runners : d->leavers) & a->open;
+  const uint64_t good = open & ~d->barred;
+  return good != 0 ? good : open;
+}
+
+static inline bool admission_has_only_leavers(const struct rn_admission *a,
+                                              const struct rn_desk *d) {
+  return d->runners == 0 && (d->leavers & a->open) != 0;
+}
+
 /* Gives e the least busy runner that has all which e needs. False: there is none. */
 bool admission_take(struct rn_admission *a, struct rn_entry *e, uint64_t turn_ns);
 /* Gives back e's runner and places. */

@@ -294,6 +294,7 @@ static void on_refuse(struct rn_queue_entry *w, enum rn_verdict why) {
   line_shrinks(l);
   job->has_waited = false;
   d->stats.shed += why == RN_SHED;
+  d->stats.expired += why == RN_EXPIRED;
   d->stats.full += why == RN_QUEUE_FULL;
   d->p.ops->refuse(d->p.ctx, job, why);
 }

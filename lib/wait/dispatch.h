@@ -35,6 +35,7 @@ struct rn_dispatch_job {
   bool was_full, has_waited;
   uint8_t refusals;
   uint64_t refused_by, pin; /* keys of workers */
+  uint64_t lost_by, shuns;  /* the same: it has lost an attempt there, and two in a row */
   uint64_t line_id;         /* of the line in which it waited last */
   uint64_t started_ns;
 };
@@ -142,6 +143,12 @@ enum rn_verdict rn_dispatch_wait(struct rn_dispatch *d, struct rn_dispatch_job *
  * now. Go on with rn_dispatch_choose. */
 void rn_dispatch_refused(struct rn_dispatch *d, struct rn_dispatch_job *job, uint64_t key,
                          bool was_full);
+/* The worker with this key has lost an attempt of the job. After two in a row, the job goes there
+ * only while no other worker serves its method. */
+static inline void rn_dispatch_lost_by(struct rn_dispatch_job *job, uint64_t key) {
+  job->shuns = job->lost_by == key ? key : 0;
+  job->lost_by = key;
+}
 /* The job is over, whether it waits or not. */
 void rn_dispatch_end(struct rn_dispatch *d, struct rn_dispatch_job *job, bool was_answered);
 /* count: of a choice, not RN_PLACES_NONE. */

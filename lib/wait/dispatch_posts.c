@@ -175,6 +175,15 @@ static void yield_once(struct rn_post *post, const struct rn_dispatch_job *job, 
   post->line->queue.moved_ns = now_ns;
 }
 
+static bool has_other_worker(const struct rn_line *l, const struct rn_post *except) {
+  for (const struct rn_list *n = l->posts.next; n != &l->posts; n = n->next) {
+    const struct rn_post *post = RN_LIST_ENTRY(n, struct rn_post, node);
+    if (post != except && !post->has_failed)
+      return true;
+  }
+  return false;
+}
+
 bool rn_dispatch_may(void *choice, uint64_t key, uint32_t slot, const struct rn_addr *addr) {
   struct rn_dispatch_choice *c = choice;
   struct rn_dispatch_job *job = c->job;
@@ -191,6 +200,8 @@ bool rn_dispatch_may(void *choice, uint64_t key, uint32_t slot, const struct rn_
     return key != job->refused_by && !(is_own && line_stands_at(c->d, job, key)) &&
            is_below_most(c, slot);
   struct rn_post *post = post_of(c->line, key);
+  if (key == job->shuns && !job->is_pinned && has_other_worker(c->line, post))
+    return false;
   if (post != NULL && post->state == POST_GRANTED && !post->was_used) {
     post->lacked_count = !is_below_most(c, slot);
     yield_once(post, job, dispatch_now(c->d));

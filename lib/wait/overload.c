@@ -1,17 +1,42 @@
 /* lib/wait/overload.c */
 #include "wait/overload.h"
 
-#define VOTES_SURE 4u
+#define PERIOD_AGES 8u /* a period lasts for this many times the highest age */
 
-uint64_t rn_overload_budget_ns(const struct rn_overload *o, const struct rn_queue_entry *w,
-                               uint64_t now_ns) {
-  /* A caller that still waits after the usual age has more patience than the others. */
-  if (w->is_silent && o->votes >= VOTES_SURE &&
-      now_ns - w->since_ns <= o->patience_ns + o->patience_ns / 8)
-    return o->patience_ns;
+static struct rn_abandoned with_age(struct rn_abandoned a, uint64_t age_ns) {
+  if (age_ns == 0)
+    return a;
+  return (struct rn_abandoned){ a.most_ns != 0 && a.least_ns < age_ns ? a.least_ns : age_ns,
+                                a.most_ns > age_ns ? a.most_ns : age_ns };
+}
+
+static struct rn_abandoned lately(const struct rn_overload *o, uint64_t now_ns) {
+  const struct rn_abandoned both =
+      with_age(with_age(o->abandoned[0], o->abandoned[1].least_ns), o->abandoned[1].most_ns);
+  return now_ns - o->period_ns < both.most_ns * 2 * PERIOD_AGES ? both : (struct rn_abandoned){ 0 };
+}
+
+static void note_abandoned(struct rn_overload *o, uint64_t age_ns, uint64_t now_ns) {
+  const uint64_t length_ns = lately(o, now_ns).most_ns * PERIOD_AGES;
+  if (now_ns - o->period_ns >= length_ns) {
+    o->abandoned[1] = length_ns != 0 ? o->abandoned[0] : (struct rn_abandoned){ 0 };
+    o->abandoned[0] = (struct rn_abandoned){ 0 };
+    o->period_ns = now_ns;
+  }
+  o->abandoned[0] = with_age(o->abandoned[0], age_ns);
+}
+
+static uint64_t whole_time_ns(const struct rn_queue_entry *w) {
   if (w->deadline_ns == 0)
     return UINT64_MAX;
   return w->deadline_ns > w->since_ns ? w->deadline_ns - w->since_ns : 0;
+}
+
+uint64_t rn_overload_budget_ns(const struct rn_overload *o, const struct rn_queue_entry *w,
+                               uint64_t now_ns) {
+  const struct rn_abandoned a = w->is_silent ? lately(o, now_ns) : (struct rn_abandoned){ 0 };
+  const bool may_be_impatient = a.most_ns != 0 && now_ns - w->since_ns <= a.most_ns + a.most_ns / 8;
+  return may_be_impatient && a.least_ns < whole_time_ns(w) ? a.least_ns : whole_time_ns(w);
 }
 
 enum rn_prospect rn_overload_prospect(const struct rn_overload *o, const struct rn_queue_entry *w,
@@ -32,26 +57,19 @@ enum rn_prospect rn_overload_prospect(const struct rn_overload *o, const struct 
                                                                         : RN_FITS_NOTHING;
 }
 
-static void vote(struct rn_overload *o, uint64_t age_ns) {
-  if (o->votes == 0)
-    o->patience_ns = age_ns;
-  if (o->patience_ns >= age_ns - age_ns / 8 && o->patience_ns <= age_ns + age_ns / 8)
-    o->votes += o->votes < 2 * VOTES_SURE;
-  else
-    o->votes--;
-}
-
 bool rn_overload_given_up(struct rn_overload *o, const struct rn_queue_entry *w, uint64_t placed_ns,
                           uint64_t now_ns) {
   const uint64_t age_ns = now_ns - w->since_ns, ran_ns = now_ns - placed_ns;
-  if (w->is_silent)
-    vote(o, age_ns);
   /* The caller's timer began a little before ours. */
-  const uint64_t budget_ns = rn_overload_budget_ns(o, w, now_ns);
-  if (age_ns < budget_ns - budget_ns / 8)
+  const bool is_expired = age_ns >= whole_time_ns(w) - whole_time_ns(w) / 8;
+  /* A subscription ends like this too, but has spent little of its life in the queue. */
+  const bool is_abandoned = w->is_silent && !is_expired && age_ns - ran_ns > age_ns / 4;
+  if (is_abandoned)
+    note_abandoned(o, age_ns, now_ns);
+  else if (!is_expired)
     return false;
   /* The queue has made it late, and its job would have taken longer still. */
-  if (age_ns - ran_ns >= budget_ns / 16 && ran_ns > o->job_ns)
+  if (age_ns - ran_ns >= age_ns / 16 && ran_ns > o->job_ns)
     rn_overload_answered(o, ran_ns + ran_ns / 2);
   return true;
 }

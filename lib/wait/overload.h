@@ -1,5 +1,9 @@
 /* lib/wait/overload.h: how long the jobs of a method take, and whether a call has time for one.
- * These estimates only order the calls of a queue. They never end one. */
+ * These estimates only order the calls of a queue. They never end one.
+ *
+ * Callers without a named deadline may give up at any age. While they abandon a standing queue,
+ * each such call has the time of the least patient one. Under overload the newest is then served
+ * first (adaptive LIFO). A call that outlasts the most patient one gets its turn back. */
 #pragma once
 #include "wait/turns.h"
 
@@ -7,8 +11,11 @@
 struct rn_overload {
   uint64_t job_ns, job_spread_ns; /* moving averages of how long a call holds its place */
   uint64_t quick_ns, slow_ns;     /* about the shortest and the longest recent job */
-  uint64_t patience_ns; /* the age at which most callers without a named deadline give up */
-  uint32_t votes;       /* for that age, less those for other ages */
+  /* The ages of the calls that were abandoned in this period, and in the one before. */
+  struct rn_abandoned {
+    uint64_t least_ns, most_ns; /* most_ns 0: there were none */
+  } abandoned[2];
+  uint64_t period_ns; /* when this period began */
 };
 
 /* The whole time that a call has; UINT64_MAX: no limit is known. */
@@ -37,6 +44,7 @@ static inline void rn_overload_answered(struct rn_overload *o, uint64_t took_ns)
 }
 
 /* A call has ended without an answer. placed_ns: when it got its place; now_ns if it never did.
+ * A hedge that has lost has not waited, so it does not count as abandoned.
  * True: it has missed its deadline. */
 bool rn_overload_given_up(struct rn_overload *o, const struct rn_queue_entry *w, uint64_t placed_ns,
                           uint64_t now_ns);

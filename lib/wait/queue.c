@@ -40,7 +40,6 @@ static uint64_t shed_at_ns(const struct rn_queue_entry *w) {
   return w->deadline_ns - (notice_ns < budget_ns / 4 ? notice_ns : budget_ns / 4);
 }
 
-/* In a queue that stands still, no other call has used w's slot. It waits until its deadline. */
 static void on_timer(struct rn_timer *t) {
   struct rn_queue_entry *w = RN_LIST_ENTRY(t, struct rn_queue_entry, timer);
   const struct rn_queue *q = w->queue;
@@ -50,6 +49,8 @@ static void on_timer(struct rn_timer *t) {
     rn_wheel_set(q->all->wheel, t, shed_at_ns(w));
   else if (w->deadline_ns != 0 && q->moved_ns > w->since_ns)
     q->all->refuse(w, RN_SHED);
+  else if (w->has_timer)
+    q->all->refuse(w, RN_EXPIRED);
 }
 
 static void note_largest(struct rn_queue *q, uint32_t client) {
@@ -107,13 +108,16 @@ void rn_queue_leave(struct rn_queue_entry *w) {
     q->all->largest_in = NULL;
 }
 
-/* The call that makes room for w; NULL: no caller has twice as many calls as that of w. */
+/* The call that makes room for w; NULL: no client, method or caller has twice as many calls as
+ * that of w. */
 static struct rn_queue_entry *victim_for(const struct rn_queue *q, const struct rn_queue_entry *w) {
   const struct rn_queue *in = q->all->largest_in;
   const uint32_t largest = q->all->largest;
   const uint64_t *held = q->all->share->held;
-  if (in == NULL || held[largest] <= 2 * (held[w->client] + 1))
-    return rn_turns_newest(in != NULL && largest == w->client ? &in->turns : &q->turns, w->client,
+  const bool is_own = in != NULL && largest == w->client;
+  if (in == NULL ||
+      (held[largest] <= 2 * (held[w->client] + 1) && !(is_own && in->count > 2 * (q->count + 1))))
+    return rn_turns_newest(is_own ? &in->turns : &q->turns, w->client,
                            2 * (rn_turns_count(&q->turns, w) + 1));
   if (!rn_list_empty(&in->held) && rn_turns_entry(in->held.prev)->client == largest)
     return rn_turns_entry(in->held.prev);

@@ -9,9 +9,9 @@
  * A caller's turn lasts until the next slot is given away. Callers that come meanwhile go before
  * its next call, so on one slot they wait for only one job of a batch.
  *
- * The queue itself ends a call for two reasons. RN_SHED: its deadline is at hand, and other calls
- * have got slots meanwhile. RN_QUEUE_FULL: it is the newest call of the largest caller, and a
- * smaller caller needs its room. */
+ * The queue itself ends a call for three reasons. RN_SHED: its deadline is at hand, and other calls
+ * have got slots meanwhile. RN_EXPIRED: the same, but the queue has stood still. RN_QUEUE_FULL: it
+ * is the newest call of the largest caller or method, and a smaller one needs its room. */
 #pragma once
 #include "util/share.h"
 #include "wait/overload.h"
@@ -28,6 +28,7 @@ enum rn_verdict {
   RN_SHED,        /* it cannot be served in time */
   RN_QUEUE_FULL,
   RN_UNSERVED, /* no worker serves its method any more */
+  RN_EXPIRED,  /* only with rn_queue_entry.has_timer */
 };
 
 /* What the queues of one owner have in common. All zeros, but for the first four fields. */

@@ -21,7 +21,7 @@ struct rn_retry {
 /* What the deciding hop knows of the call. */
 struct rn_retry_call {
   bool can_resend;    /* the hop has the whole request, and has passed on no response */
-  bool is_idempotent; /* by this hop's own mark: the client's, the route's or the service's */
+  bool is_idempotent; /* by a declared mark, or because the attempt had RN_TRAIT_IF_MARKED */
   bool picks_worker;  /* the hop is a director or a cluster client, and may choose another worker */
 };
 

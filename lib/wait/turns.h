@@ -27,7 +27,8 @@ struct rn_queue_entry {
   uint64_t since_ns;    /* when the call came */
   uint64_t deadline_ns; /* when it will be ended; 0: never */
   uint32_t client, caller_key;
-  bool is_silent;  /* the caller has named no deadline, but may have one */
+  bool is_silent; /* the caller has named no deadline, but may have one */
+  bool has_timer; /* the caller ends the call at deadline_ns, and should hear before why it waits */
   uint64_t rtt_ns; /* to its caller */
   /* For queue.c. Only `queue` must be NULL at first. */
   struct rn_queue *queue; /* NULL: it does not wait */

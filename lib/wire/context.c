@@ -13,7 +13,7 @@
 #define TRACE_BYTES 25u
 #define KEY_MAX     255u
 /* The most that a block needs besides the values of its variable members. */
-#define FIXED_BYTES 96u
+#define FIXED_BYTES 104u
 
 static_assert(sizeof(struct rpcnet_trace) == TRACE_BYTES, "it is copied as it is");
 
@@ -139,11 +139,12 @@ static inline int block_get(const uint8_t *buf, size_t len, struct rn_fields *ou
 #define CONTEXT_FIELDS                                                                             \
   (RN_HAS(TRACE) | RN_HAS(TIME_LEFT) | RN_HAS(TRACE_STATE) | RN_HAS_CALLER | RN_HAS(METADATA) |    \
    RN_HAS(HASH_KEY) | RN_HAS(WANTS_LOAD) | RN_HAS(NO_QUEUE) | RN_HAS(CLAIM) | RN_HAS(BARE_ITEMS) | \
-   RN_HAS(CALLER_KEY) | RN_HAS(ATTEMPTS) | RN_HAS(STANDBY))
+   RN_HAS(CALLER_KEY) | RN_HAS(ATTEMPTS) | RN_HAS(STANDBY) | RN_HAS(TRAITS))
 #define STATUS_FIELDS                                                                              \
   (RN_HAS(METADATA) | RN_HAS(CODE) | RN_HAS_LOAD | RN_HAS(TEXT) | RN_HAS(DETAILS) |                \
    RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE) | RN_HAS(BARE_ITEMS) | RN_HAS(ATTEMPTS) |                    \
-   RN_HAS(IDEMPOTENT) | RN_HAS(NO_ROOM) | RN_HAS(AHEAD))
+   RN_HAS(IDEMPOTENT) | RN_HAS(NO_ROOM) | RN_HAS(AHEAD) | RN_HAS(UNMARKED) | RN_HAS(OLDER_PEER) |  \
+   RN_HAS(STILL_ADMITS))
 /* The types that are written from `fields`. */
 #define PASSED_FIELDS (RN_HAS(METADATA) | RN_HAS(CLAIM) | RN_HAS_OTHERS)
 
@@ -196,6 +197,9 @@ static inline bool context_field(struct rn_context *x, const struct field *f) {
     ok = integer_get(f, UINT8_MAX, &v);
     x->attempts = (uint8_t)v;
     return ok;
+  case RN_FIELD_TRAITS: /* later versions may add bytes */
+    x->traits = f->len > 0 ? f->value[0] : 0;
+    return true;
   default:
     return true;
   }
@@ -245,6 +249,11 @@ static inline const uint8_t *usual_get(const uint8_t *p, const uint8_t *end, str
     x->time_left_ns = (rn_wire_u64(p + 2) & ((UINT64_C(1) << 8 * p[1]) - 1)) * NS_PER_US;
     *has |= RN_HAS(TIME_LEFT);
     p += 2 + p[1];
+  }
+  if (end - p >= 2 + 1 && is_head(p, RN_FIELD_TRAITS, 1)) {
+    x->traits = p[2];
+    *has |= RN_HAS(TRAITS);
+    p += 2 + 1;
   }
   if (end - p >= 6 + 2 + 8 && is_head(p, RN_FIELD_CALLER_KEY, 4) && /* as a director goes on */
       is_head(p + 6, RN_FIELD_NO_QUEUE, 0)) {
@@ -449,6 +458,8 @@ size_t rn_context_put(const struct rn_context *x, uint8_t *out, size_t cap) {
     field_put(&w, RN_FIELD_TRACE, &x->trace, TRACE_BYTES);
   if ((x->has & RN_HAS(TIME_LEFT)) != 0)
     integer_put(&w, RN_FIELD_TIME_LEFT, x->time_left_ns / NS_PER_US);
+  if ((x->has & RN_HAS(TRAITS)) != 0)
+    field_put(&w, RN_FIELD_TRAITS, &x->traits, 1);
   if ((x->has & RN_HAS(TRACE_STATE)) != 0)
     field_put(&w, RN_FIELD_TRACE_STATE, x->trace_state, x->trace_state_bytes);
   if ((x->has & RN_HAS(CALLER_ADDR)) != 0)
@@ -501,6 +512,12 @@ static void rare_status_put(struct writer *w, const struct rn_status *x) {
     field_put(w, RN_FIELD_NO_ROOM, NULL, 0);
   if ((x->has & RN_HAS(AHEAD)) != 0)
     field_put(w, RN_FIELD_AHEAD, NULL, 0);
+  if ((x->has & RN_HAS(UNMARKED)) != 0)
+    field_put(w, RN_FIELD_UNMARKED, NULL, 0);
+  if ((x->has & RN_HAS(OLDER_PEER)) != 0)
+    field_put(w, RN_FIELD_OLDER_PEER, NULL, 0);
+  if ((x->has & RN_HAS(STILL_ADMITS)) != 0)
+    field_put(w, RN_FIELD_STILL_ADMITS, NULL, 0);
 }
 
 size_t rn_status_put(const struct rn_status *x, uint8_t *out, size_t cap) {

@@ -54,6 +54,7 @@ enum rn_field {
   RN_FIELD_WANTS_LOAD = 8, /* asks for OPEN_CALLS and LATENCY in the answer */
   RN_FIELD_NO_QUEUE = 16,  /* the caller would rather have the call back than have it wait */
   RN_FIELD_CLAIM = 18,     /* wire/claim.h; its value stays in `fields` */
+  RN_FIELD_TRAITS = 20,    /* enum rn_trait */
   /* The caller of a stream knows the frames of empty and failed items (wire/rpc.h). In the first
    * status: the callee knows them too, and uses them. */
   RN_FIELD_BARE_ITEMS = 22,
@@ -70,10 +71,24 @@ enum rn_field {
   RN_FIELD_LATENCY = 12,
   RN_FIELD_DETAILS = 13, /* of an error, in the service's own encoding */
   RN_FIELD_NOT_RUN = 14,
-  RN_FIELD_IDEMPOTENT = 15, /* the call was lost, and its service or route lets it run again */
-  RN_FIELD_NO_PLACE = 20,   /* answers NO_QUEUE: the call may go to another worker */
-  RN_FIELD_NO_ROOM = 30,    /* with NOT_RUN: there was no buffer, so the caller holds the request */
-  RN_FIELD_AHEAD = 31,      /* the handler has sent this first block ahead of its items */
+  RN_FIELD_IDEMPOTENT = 15,   /* the call was lost, and its service or route lets it run again */
+  RN_FIELD_UNMARKED = 17,     /* refuses RN_TRAIT_IF_MARKED */
+  RN_FIELD_OLDER_PEER = 21,   /* a worker that does not know RN_TRAIT_IF_MARKED was involved */
+  RN_FIELD_STILL_ADMITS = 23, /* the callee drains, and looks at RN_TRAIT_LAST_RESORT */
+  RN_FIELD_NO_PLACE = 20,     /* answers NO_QUEUE: the call may go to another worker */
+  RN_FIELD_NO_ROOM = 30, /* with NOT_RUN: there was no buffer, so the caller holds the request */
+  RN_FIELD_AHEAD = 31,   /* the handler has sent this first block ahead of its items */
+};
+
+/* What the caller knows about a call. */
+enum rn_trait {
+  RN_TRAIT_UNNAMED = 1, /* TIME_LEFT is a default or inherited: the caller may give up earlier */
+  RN_TRAIT_REPEATS = 2, /* the client or a route marks the method as idempotent */
+  /* The caller may repeat the call, so only a handler that is marked as idempotent may run it. It
+   * goes only to peers that announce support: rn_quic_conn_has_marks. */
+  RN_TRAIT_IF_MARKED = 4,
+  RN_TRAIT_CHILD = 8,        /* a handler waits for the call */
+  RN_TRAIT_LAST_RESORT = 16, /* the caller knows that the callee drains, and has no other server */
 };
 
 /* The bits of `has`: RN_HAS(TRACE). */
@@ -83,7 +98,8 @@ enum rn_field {
 #define RN_HAS_LOAD   (RN_HAS(OPEN_CALLS) | RN_HAS(LATENCY))
 /* What a director never takes over from its client. */
 #define RN_HAS_ONE_HOP                                                                             \
-  (RN_HAS(TIME_LEFT) | RN_HAS(WANTS_LOAD) | RN_HAS(NO_QUEUE) | RN_HAS(CLAIM) | RN_HAS(STANDBY))
+  (RN_HAS(TIME_LEFT) | RN_HAS(WANTS_LOAD) | RN_HAS(NO_QUEUE) | RN_HAS(CLAIM) | RN_HAS(STANDBY) |   \
+   RN_HAS(TRAITS))
 
 /* Encoded fields, without a block's length. */
 struct rn_fields {
@@ -99,6 +115,7 @@ struct rn_context {
   uint8_t attempts;
   struct rn_addr caller_addr;
   uint32_t caller_key;     /* opaque; 0 is as good as none */
+  uint8_t traits;          /* enum rn_trait */
   uint64_t time_left_ns;   /* whole microseconds on the wire; read as at most 2^62 */
   const char *trace_state; /* printable ASCII, no NUL at the end */
   const uint8_t *hash_key;

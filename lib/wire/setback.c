@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "wire/context.h"
+#include "wire/reason.h"
 #include "wire/rpc.h"
 
 static bool begins(const char *text, size_t len, const char *start) {
@@ -19,6 +20,8 @@ static bool says_no_room(const char *text, size_t len) {
 
 static enum rn_setback_kind kind_of_refusal(const struct rn_status *st, const char *text,
                                             size_t len) {
+  if ((st->has & RN_HAS(UNMARKED)) != 0)
+    return RN_SETBACK_UNMARKED;
   if ((st->has & RN_HAS(NO_PLACE)) != 0)
     return RN_SETBACK_FULL;
   if ((st->has & RN_HAS(NO_ROOM)) != 0 || says_no_room(text, len))
@@ -44,13 +47,17 @@ struct rn_setback rn_setback_of(const struct rn_status *st, const char *text, si
   if (st == NULL || (st->has & (RN_HAS(CODE) | RN_HAS(NOT_RUN))) == 0)
     return (struct rn_setback){ .kind = rn_wire_is_draining(text, len) ? RN_SETBACK_DRAINING
                                                                        : RN_SETBACK_NONE };
-  struct rn_setback s = { .attempts = st->attempts };
+  struct rn_setback s = { .attempts = st->attempts,
+                          .is_older = (st->has & RN_HAS(OLDER_PEER)) != 0,
+                          .still_admits = (st->has & RN_HAS(STILL_ADMITS)) != 0 };
   if ((st->has & RN_HAS(NOT_RUN)) != 0) {
     s.kind = (uint8_t)kind_of_refusal(st, text, len);
   } else if (st->code == RPCNET_CODE_UNAVAILABLE) {
     s.is_idempotent = (st->has & (RN_HAS(IDEMPOTENT) | RN_HAS(NO_PLACE))) != 0;
     if (s.is_idempotent || s.attempts > 0 || begins(text, len, RN_WIRE_LOST))
       s.kind = RN_SETBACK_LOST;
+    const char *broken = rn_reason_text(RN_REASON_FWD_BROKEN);
+    s.is_of_worker = len == strlen(broken) && begins(text, len, broken);
   }
   return s;
 }

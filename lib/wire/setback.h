@@ -19,6 +19,7 @@ enum rn_setback_kind {
   RN_SETBACK_UNSERVED,  /* the method has no service or no worker there now */
   RN_SETBACK_NO_METHOD, /* the server does not know the method */
   RN_SETBACK_DENIED,    /* by the server's access rules */
+  RN_SETBACK_UNMARKED,  /* the call has RN_TRAIT_IF_MARKED, and the handler lacks the mark */
 
   /* The call may have run. */
   RN_SETBACK_LOST,   /* a process that held it has died, or cannot be reached */
@@ -30,6 +31,9 @@ struct rn_setback {
   uint8_t kind;       /* enum rn_setback_kind */
   uint8_t attempts;   /* the server's count, with this attempt; 0: it has not told */
   bool is_idempotent; /* the service or the route says that the call may run again */
+  bool is_of_worker;  /* LOST: a director has lost the whole worker, which could tell no mark */
+  bool is_older;      /* the field OLDER_PEER */
+  bool still_admits;  /* DRAINING: the field STILL_ADMITS */
 };
 
 static inline bool rn_setback_may_have_run(struct rn_setback s) {

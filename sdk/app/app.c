@@ -393,6 +393,12 @@ void rpcnet_app_stop(struct rpcnet_app *app) {
   app->stoppers--;
 }
 
+void rpcnet_app_drain(struct rpcnet_app *app) {
+  if (app != NULL && !app->stopping)
+    app->last_resort_ms = app->options.drain_ms;
+  rpcnet_app_stop(app);
+}
+
 void rpcnet_app_close(struct rpcnet_app *app) {
   const struct rn_app_thread *w = app != NULL ? own_worker(app) : NULL;
   const bool in_handler = w != NULL && w->link != NULL && w->link->in_turn;

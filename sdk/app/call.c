@@ -252,25 +252,26 @@ static bool context_of(const struct rpcnet_call *c, struct rn_context *out) {
   return true;
 }
 
-static int say_metadata(struct rpcnet_call *c, uint16_t type, const uint8_t *fields, size_t len) {
+static int say_aside(struct rpcnet_call *c, uint16_t type, uint64_t value, const uint8_t *fields,
+                     size_t len) {
   struct rn_link *l = c->link;
   if (!is_ours(c))
     return RPCNET_CLOSED;
   pthread_mutex_lock(&l->lock);
   const bool finished = c->finished;
   if (c->has_context && !finished && !c->cancelled && !l->dead)
-    rn_say(c, type, 0, fields, (uint32_t)len, false);
+    rn_say(c, type, value, fields, (uint32_t)len, false);
   pthread_mutex_unlock(&l->lock);
   return finished ? RPCNET_CLOSED : RPCNET_OK;
 }
 
 static int send_metadata(struct rpcnet_call *c, const uint8_t *fields, size_t len) {
-  return say_metadata(c, RN_UP_METADATA, fields, len);
+  return say_aside(c, RN_UP_METADATA, 0, fields, len);
 }
 
 static int send_ahead(struct rpcnet_call *c) {
   if (c->streaming && c->link->version >= 6)
-    return say_metadata(c, RN_UP_AHEAD, (const uint8_t *)"", 0);
+    return say_aside(c, RN_UP_AHEAD, 0, (const uint8_t *)"", 0);
   return c->finished ? RPCNET_CLOSED : RPCNET_OK;
 }
 
@@ -287,3 +288,11 @@ static int parent_is_cancelled(const struct rpcnet_call *handle) {
 
 #define SERVICE_CALL struct rpcnet_call
 #include "attach/service_context.h"
+
+int rpcnet_call_occupy(struct rpcnet_call *handle, uint32_t slots) {
+  struct rpcnet_call *c = call_of(handle);
+  if (c == NULL || c->link->version < 7)
+    return c == NULL || c->finished ? RPCNET_CLOSED : RPCNET_OK;
+  return say_aside(c, RN_UP_OCCUPY, slots < RN_ATTACH_OCCUPY_MAX ? slots : RN_ATTACH_OCCUPY_MAX,
+                   (const uint8_t *)"", 0);
+}

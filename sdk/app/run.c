@@ -35,7 +35,7 @@ static void on_signal(int number) {
   const int kept = errno;
   handling++;
   for (uint32_t i = 0; i < RUNS_MAX; i++)
-    rpcnet_app_stop(runs[i]);
+    rpcnet_app_drain(runs[i]);
   handling--;
   errno = kept;
 }

@@ -36,7 +36,7 @@ void rn_app_thread_trouble(struct rn_app_thread *w, const char *format, ...) {
 /* --- LEAVE from another thread --- */
 
 void rn_app_thread_leave(struct rn_app_thread *w) {
-  static const struct rn_attach_msg m = { .type = RN_ATTACH_LEAVE };
+  const struct rn_attach_msg m = { .type = RN_ATTACH_LEAVE, .number = w->app->last_resort_ms };
   uint32_t use = RN_SOCKET_LENT;
   if (atomic_compare_exchange_strong(&w->socket_use, &use, RN_SOCKET_SENDING))
     w->socket_use = rn_sys_send(w->sock, &m, sizeof(m), NULL, 0) == RN_OK ? RN_SOCKET_LEAVE_SENT
@@ -282,6 +282,7 @@ static void ask(struct rn_app_thread *w) {
   if (w->state != RN_WORKER_HERE || w->asked != 0 || w->left)
     return;
   struct rn_attach_msg m = { .type = w->app->stopping ? RN_ATTACH_LEAVE : 0 };
+  m.number = m.type != 0 ? w->app->last_resort_ms : 0;
   if (m.type == 0 && w->version != w->app->version) {
     rn_link_collect(w->link);
     pthread_mutex_lock(&w->app->lock);
@@ -293,7 +294,7 @@ static void ask(struct rn_app_thread *w) {
   if (m.type == 0 || rn_sys_send(w->sock, &m, sizeof(m), NULL, 0) != RN_OK)
     return; /* an error is seen when the connection is read */
   w->asked = m.type;
-  w->asked_number = m.number;
+  w->asked_number = m.type != RN_ATTACH_LEAVE ? m.number : 0;
 }
 
 bool rn_app_thread_is_refused(const struct rn_app_thread *w, uint32_t number) {

@@ -62,8 +62,9 @@ struct rpcnet_app {
   struct rn_declared declared;
   _Atomic uint32_t version; /* of methods */
   _Atomic bool stopping;
-  _Atomic uint32_t stoppers;      /* threads that are in rpcnet_app_stop */
-  char printed[RN_TROUBLE_BYTES]; /* the trouble printed last */
+  _Atomic uint32_t last_resort_ms; /* for LEAVE */
+  _Atomic uint32_t stoppers;       /* threads that are in rpcnet_app_stop */
+  char printed[RN_TROUBLE_BYTES];  /* the trouble printed last */
 
   /* The first worker belongs to the thread that opened the application. rpcnet_app_run starts the
    * others. */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "client/cluster/cluster.h"
+#include "client/marking.h"
 #include "util/err.h"
 
 #define SMALL_BYTES 16384u /* a director keeps all of such a request */
@@ -166,7 +167,9 @@ static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
   struct rn_client_call *c = RN_LIST_ENTRY(job, struct rn_client_call, job);
   const struct rn_quic_loan params = { c->params, c->len, on_params_released, c };
   struct rn_context context;
-  rn_job_context(job, &context);
+  if (rn_marking_bars(job, conn))
+    return true;
+  rn_job_context(job, conn, &context);
   if (c->len >
       SMALL_BYTES) /* a worker may then give the call back, although no director keeps it */
     context.has |= RN_HAS(ATTEMPTS);

@@ -89,6 +89,7 @@ static struct rn_client_call *call_of(struct rpcnet_client *cl, const struct rn_
   if ((r->options == NULL || rn_terms_new(r->options, &c->job.terms, &c->job.span_ns)) &&
       rn_choice_new(cl, r, &c->job.choice)) {
     c->job.span_ns = c->job.span_ns != 0 ? c->job.span_ns : TIMEOUT_DEFAULT_MS * RN_NS_PER_MS;
+    c->job.is_named = r->timeout_ms != 0;
     return c;
   }
   rn_calls_free(c);

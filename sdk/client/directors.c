@@ -12,7 +12,11 @@
 #include "wire/rpc.h"
 
 #define SILENCE_NS (1000 * RN_NS_PER_MS) /* without the option silence_ms */
-#define ANSWER_NS  (10000 * RN_NS_PER_MS)
+/* After a refusal by a draining server, the client searches for this long, and then stays for that
+ * long. A load balancer may lead the next search elsewhere. */
+#define SEARCH_NS (250 * RN_NS_PER_MS)
+#define STAY_NS   (10000 * RN_NS_PER_MS)
+#define ANSWER_NS (10000 * RN_NS_PER_MS)
 
 static struct rn_client *client_of(const struct rn_directors *s) { return s->spare.env->client; }
 
@@ -157,9 +161,13 @@ static bool send_asks(struct rn_directors *s) {
   for (struct rn_directors_ask *ask = s->asks; ask < s->asks + RN_ROLES; ask++) {
     if (ask->serial == 0 || ask->call != NULL)
       continue;
-    const bool sent = rn_rpc_client_call(rn_client_rpc(client_of(s)), conn_of(s, ask->serial),
-                                         RN_DIRECTOR_LIST_METHOD, "", 0, ANSWER_NS, on_answer, ask,
-                                         &ask->call) == RN_OK;
+    static const struct rn_context last_resort = { .has = RN_HAS(TRAITS),
+                                                   .traits = RN_TRAIT_LAST_RESORT };
+    const bool stays = conn_of(s, ask->serial) == s->of[RN_USED]->conn && rn_directors_stays(s);
+    const bool sent =
+        rn_rpc_client_call_copied(rn_client_rpc(client_of(s)), conn_of(s, ask->serial),
+                                  RN_DIRECTOR_LIST_METHOD, stays ? &last_resort : NULL, "", 0,
+                                  ANSWER_NS, on_answer, ask, &ask->call) == RN_OK;
     s->has_unsent_ask |= !sent;
     any |= sent;
   }
@@ -305,6 +313,16 @@ bool rn_directors_refused(struct rn_directors *s, struct rn_detour *d, struct rn
     ruling = rn_detour_refused(&s->machine, d, serial_of(s, conn), why, deadline_ns, now_of(s));
   return ruling == RN_RULING_LEAVE ? rn_dialler_leave(s->of[RN_USED], conn)
                                    : ruling == RN_RULING_AGAIN;
+}
+
+void rn_directors_still_admits(struct rn_directors *s) {
+  if (s->stay_ns == 0 || now_of(s) >= s->stay_ns + STAY_NS)
+    s->stay_ns = now_of(s) + SEARCH_NS;
+}
+
+bool rn_directors_stays(const struct rn_directors *s) {
+  return s->stay_ns != 0 && now_of(s) >= s->stay_ns && now_of(s) < s->stay_ns + STAY_NS &&
+         !(s->active && rn_failover_has_spare(&s->machine));
 }
 
 enum rn_role rn_directors_place(struct rn_directors *s, struct rn_detour *d) {

@@ -44,6 +44,7 @@ struct rn_directors {
 
   struct rn_timer alarm, detour_alarm;
   uint64_t detour_ns; /* of that alarm; 0: it is not set */
+  uint64_t stay_ns;   /* from when rn_directors_stays holds; 0: no server has drained */
   bool has_rung;      /* that alarm */
   struct rn_failover machine;
   struct rn_dialler spare, scout;
@@ -74,6 +75,10 @@ static inline bool rn_directors_hold(const struct rn_directors *s) {
  * none. This may be called within events of the client. */
 bool rn_directors_refused(struct rn_directors *s, struct rn_detour *d, struct rn_quic_conn *conn,
                           enum rn_setback_kind why, uint64_t deadline_ns);
+/* A draining server has refused a job, and admits those that have nowhere else to go. */
+void rn_directors_still_admits(struct rn_directors *s);
+/* Whether the client has looked for another server since then, in vain. */
+bool rn_directors_stays(const struct rn_directors *s);
 /* rn_detour_next. */
 enum rn_role rn_directors_place(struct rn_directors *s, struct rn_detour *d);
 /* rn_detour_served. */

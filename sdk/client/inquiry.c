@@ -7,6 +7,7 @@
 
 #include "client/calls.h"
 #include "client/cluster/cluster.h"
+#include "client/marking.h"
 #include "wire/describe.h"
 #include "wire/rpc.h"
 
@@ -63,7 +64,8 @@ static void on_response(void *user, const struct rpcnet_answer *a) {
   while (!rn_list_empty(&q->jobs)) {
     struct rn_job *job = RN_LIST_ENTRY(q->jobs.next, struct rn_job, node);
     if (says(a, RN_MARK_SERVICE) || (says(a, RN_MARK_ROUTE) && job->cause != NULL)) {
-      rn_job_leave(job, RN_BAL_BAD);
+      job->marking = RN_MARKING_NONE;
+      rn_job_leave(job, job->state == RN_JOB_WAITS ? RN_BAL_CANCELLED : RN_BAL_BAD);
       rn_job_queue(job, true);
     } else if (!is_away || !asks_another(q, job)) {
       fail(job);
@@ -106,7 +108,9 @@ bool rn_inquiry_takes(struct rn_job *job, struct rn_rpc_client_call *ended, cons
   if (job->ops->is_stream || job->retry.attempts >= RN_RETRY_ATTEMPTS ||
       strcmp(job->method, RN_DESCRIBE_METHOD) == 0)
     return false;
-  const struct rn_worker *w = rn_job_may_move(job) ? rn_place_other(cl->cluster, job, 0) : NULL;
+  const struct rn_worker *w = NULL;
+  if (rn_job_may_move(job))
+    w = job->is_barred ? rn_worker_of(job->peer) : rn_place_other(cl->cluster, job, 0);
   const bool has_server = cl->server.dialler.conn != NULL || cl->directors.spare.conn != NULL;
   if (job->choice != NULL ? w == NULL : !has_server)
     return false;

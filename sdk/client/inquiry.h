@@ -1,6 +1,6 @@
 /* sdk/client/inquiry.h: asks whether a lost call may run again.
  *
- * A dead or silent node cannot say that its service or route marks a method as idempotent. So the
+ * This is for servers of version 0.1.2, which do not know RN_TRAIT_IF_MARKED (marking.h). The
  * client asks a server that it still has (RN_DESCRIBE_MARK), before it fails a lost unary call.
  * Calls that are lost together share one question. The response is not kept, because the next
  * deployment may drop the mark. Without a clear yes, the call fails with its original error. Its

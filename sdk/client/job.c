@@ -8,6 +8,7 @@
 
 #include "client/cluster/cluster.h"
 #include "client/inquiry.h"
+#include "client/marking.h"
 #include "sys/clock.h"
 #include "wire/rpc.h"
 
@@ -24,7 +25,11 @@ static inline void set_state(struct rn_job *job, enum rn_job_state state) {
 }
 
 static void on_deadline(struct rn_timer *t) {
-  rn_job_expire(RN_LIST_ENTRY(t, struct rn_job, timer));
+  struct rn_job *job = RN_LIST_ENTRY(t, struct rn_job, timer);
+  if (job->is_barred)
+    rn_marking_inquire(job);
+  else
+    rn_job_expire(job);
 }
 
 void rn_job_init(struct rn_job *job, struct rpcnet_client *cl, const struct rn_job_ops *ops,
@@ -70,6 +75,7 @@ static void begin(struct rn_job *job) {
   struct rpcnet_client *cl = job->cl;
   cl->dial.early |= job->early;
   cl->active++;
+  rn_list_push_back(&cl->crowd.jobs, &job->active);
   if (job->choice != NULL) {
     job->choice->streaming = job->ops->is_stream;
     job->choice->since_ns = rn_library_now(cl);
@@ -97,6 +103,19 @@ static enum rn_reason reason_of_terms(int32_t status) {
   }
 }
 
+/* The victim's function may end any job, so the new one begins first. */
+static void admit_at_limit(struct rn_job *job) {
+  struct rpcnet_client *cl = job->cl;
+  struct rn_job *victim = rn_crowd_victim(&cl->crowd, job, rn_library_now(cl));
+  if (victim == NULL) {
+    rn_job_fail_as(job, RN_REASON_CLIENT_CALLS, "%s: %u %s", job->method, cl->active,
+                   rn_reason_text(RN_REASON_CLIENT_CALLS));
+    return;
+  }
+  begin(job);
+  rn_job_cancel(victim, RN_REASON_CLIENT_DISPLACED);
+}
+
 void rn_job_admit(struct rn_job *job, size_t request_bytes) {
   const struct rpcnet_client *cl = job->cl;
   const size_t name_bytes = strlen(job->method);
@@ -117,15 +136,28 @@ void rn_job_admit(struct rn_job *job, size_t request_bytes) {
                 "%zu bytes of parameters are more than the option max_bytes allows", request_bytes);
   else if (cl->active >= cl->options.calls &&
            cl->active - cl->options.calls >= rn_inquiry_count(cl))
-    rn_job_fail_as(job, RN_REASON_CLIENT_CALLS, "%s: %u %s", job->method, cl->active,
-                   rn_reason_text(RN_REASON_CLIENT_CALLS));
+    admit_at_limit(job);
   else
     begin(job);
 }
 
-void rn_job_context(struct rn_job *job, struct rn_context *out) {
+static uint8_t traits_of(struct rn_job *job, const struct rn_quic_conn *conn) {
+  const struct rn_terms *t = job->terms;
+  uint8_t traits = rn_marking_traits(job, conn);
+  if (job->until_ns != 0 && (!job->is_named || (t != NULL && t->has_parents_time)))
+    traits |= RN_TRAIT_UNNAMED;
+  if (t != NULL && t->parent != NULL)
+    traits |= RN_TRAIT_CHILD;
+  if (job->choice == NULL && rn_directors_stays(&job->cl->directors))
+    traits |= RN_TRAIT_LAST_RESORT;
+  return traits;
+}
+
+void rn_job_context(struct rn_job *job, const struct rn_quic_conn *conn, struct rn_context *out) {
   const struct rn_directors *directors = &job->cl->directors;
   *out = job->terms != NULL ? job->terms->context : (struct rn_context){ 0 };
+  out->traits = job->traits = traits_of(job, conn);
+  out->has |= out->traits != 0 ? RN_HAS(TRAITS) : 0;
   if (job->choice != NULL) {
     out->has |= rn_place_wants_load(job->choice) ? RN_HAS(WANTS_LOAD) : 0;
     out->has |= rn_job_may_move(job) ? RN_HAS(NO_QUEUE) : 0;
@@ -205,6 +237,8 @@ static enum rn_bal_outcome outcome_of(int32_t status) {
 void rn_job_end(struct rn_job *job, int32_t status) {
   struct rpcnet_client *cl = job->cl;
   const enum rn_bal_outcome outcome = outcome_of(status);
+  if (status == RPCNET_ANSWER_OK && (job->traits & RN_TRAIT_IF_MARKED) != 0)
+    rn_marking_confirmed(job);
   if (outcome == RN_BAL_GOOD && job->detour.state == RN_DETOUR_AT_SPARE)
     rn_directors_served(&cl->directors, &job->detour);
   else if ((outcome == RN_BAL_LATE || outcome == RN_BAL_BAD) && rn_job_is_sent(job) &&
@@ -215,6 +249,7 @@ void rn_job_end(struct rn_job *job, int32_t status) {
     rn_wheel_cancel(rn_library_wheel(cl), &job->timer);
     rn_terms_unwatch(job);
     cl->active--;
+    rn_list_remove(&job->active);
   }
   if (job->choice != NULL && job->choice->again != NULL)
     rn_again_end(job, outcome == RN_BAL_GOOD);
@@ -277,7 +312,7 @@ void rn_job_cancel(struct rn_job *job, enum rn_reason why) { rn_job_fail(job, wh
 /* The reason says where the job has spent its time. */
 static enum rn_reason late_reason(const struct rn_job *job) {
   if (job->state == RN_JOB_WAITS && job->cause != NULL)
-    return RN_REASON_CLIENT_HELD_BACK;
+    return job->has_waited ? RN_REASON_CLIENT_WAITED : RN_REASON_CLIENT_HELD_BACK;
   if (rn_job_is_sent(job) || job->retry.attempts > 0)
     return job->ops->is_stream ? RN_REASON_CLIENT_STREAM_LATE : RN_REASON_CLIENT_LATE;
   if (rn_again_has_waited(job->choice))
@@ -302,7 +337,7 @@ void rn_job_expire(struct rn_job *job) {
   const unsigned ms = (unsigned)((job->span_ns + RN_NS_PER_MS - 1) / RN_NS_PER_MS);
   const enum rn_reason why = late_reason(job);
   const bool was_seen = why == RN_REASON_CLIENT_LATE || why == RN_REASON_CLIENT_NO_SLOT;
-  if (why == RN_REASON_CLIENT_HELD_BACK)
+  if (why == RN_REASON_CLIENT_HELD_BACK || why == RN_REASON_CLIENT_WAITED)
     rn_job_fail(job, why, "%u ms%s: %s", ms, timer, job->cause);
   else if (why == RN_REASON_CLIENT_STREAM_UNSENT)
     rn_job_fail(job, why, "%u ms%s%s%s%s", ms, colon, d->trouble, excuse, timer);

@@ -36,7 +36,8 @@ struct rn_job_ops {
 };
 
 struct rn_job {
-  struct rn_list node; /* in one of the client's lists or queues, or linked to itself */
+  struct rn_list node;   /* in one of the client's lists or queues, or linked to itself */
+  struct rn_list active; /* in rpcnet_client.crowd while it counts for the option `calls` */
   const struct rn_job_ops *ops;
   struct rpcnet_client *cl;
   const char *method;
@@ -60,6 +61,13 @@ struct rn_job {
   bool idempotent;  /* the user has marked its method */
   bool went_early;  /* the present attempt went as early data */
   bool has_standby; /* the present attempt has the field STANDBY */
+  bool is_named;    /* the user has given it a timeout */
+  bool has_waited;  /* a server says that it has spent its time in a queue; `cause` says why */
+  uint8_t traits;   /* of the present attempt */
+  uint8_t marking;  /* enum rn_marking of marking.h */
+  bool knows_marks; /* the server of the present attempt does */
+  bool may_inquire; /* an older server has kept the present attempt from RN_TRAIT_IF_MARKED */
+  bool is_barred;   /* marking.h: its timer starts an inquiry */
 };
 
 static inline bool rn_job_is_sent(const struct rn_job *job) {
@@ -79,8 +87,8 @@ void rn_job_fini(struct rn_job *job);
 
 /* Queues a new job, or fails it. request_bytes: 0 for a stream. */
 void rn_job_admit(struct rn_job *job, size_t request_bytes);
-/* The context with which the job is sent now. */
-void rn_job_context(struct rn_job *job, struct rn_context *out);
+/* The context with which the job is sent over conn now. */
+void rn_job_context(struct rn_job *job, const struct rn_quic_conn *conn, struct rn_context *out);
 void rn_job_sent(struct rn_job *job, struct rn_quic_conn *conn);
 /* The server says that the present attempt has not run. */
 void rn_job_not_run(struct rn_job *job);

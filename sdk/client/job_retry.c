@@ -8,6 +8,7 @@
 #include "client/cluster/cluster.h"
 #include "client/holdback.h"
 #include "client/inquiry.h"
+#include "client/marking.h"
 #include "quic/close_text.h"
 #include "util/err.h"
 
@@ -16,9 +17,12 @@
 
 static enum rn_retry_verdict decide(const struct rn_job *job, struct rn_retry *counts,
                                     struct rn_setback s) {
+  /* A director that has lost the worker has made the retries that the trait allows. */
+  const bool by_trait =
+      (job->traits & RN_TRAIT_IF_MARKED) != 0 && s.kind == RN_SETBACK_LOST && !s.is_of_worker;
   return rn_retry_decide(counts, s,
                          (struct rn_retry_call){ .can_resend = job->ops->can_replay(job),
-                                                 .is_idempotent = job->idempotent,
+                                                 .is_idempotent = job->idempotent || by_trait,
                                                  .picks_worker = rn_job_may_move(job) });
 }
 
@@ -51,57 +55,97 @@ static void note_drain(struct rn_job *job) {
   job->drain_serial = job->peer->dialler.serial;
 }
 
+static void hold_back(struct rn_job *job, struct rn_rpc_client_call *ended,
+                      struct rn_bin_str text) {
+  const bool was_held = job->cause != NULL;
+  rn_job_leave(job, RN_BAL_CANCELLED);
+  job->ops->rewind(job, ended);
+  rn_holdback_add(job, was_held, text);
+}
+
 /* False: the error is final. */
 static bool goes_on(struct rn_job *job, struct rn_rpc_client_call *ended, struct rn_setback s,
                     int32_t code, struct rn_bin_str text) {
   const enum rn_setback_kind kind = (enum rn_setback_kind)s.kind;
+  const bool may_stay = kind == RN_SETBACK_DRAINING && s.still_admits && job->choice == NULL;
+  if (may_stay) {
+    rn_directors_still_admits(&job->cl->directors);
+    job->retry.refusals = 0;
+  }
   const enum rn_retry_verdict verdict = decide(job, &job->retry, s);
   if (verdict == RN_RETRY_NO)
     return false;
-  if (verdict == RN_RETRY_ELSEWHERE && finds_other_server(job, kind)) {
+  const bool stays = may_stay && (job->traits & RN_TRAIT_LAST_RESORT) != 0;
+  if (verdict == RN_RETRY_ELSEWHERE && !stays && finds_other_server(job, kind)) {
     retry(job, ended, RN_BAL_BAD);
+    return true;
+  }
+  if (may_stay || (verdict == RN_RETRY_WAIT && !rn_job_may_move(job))) {
+    hold_back(job, ended, text);
     return true;
   }
   if (rn_job_may_move(job) ? !rn_again_takes(job, kind, verdict, code)
                            : verdict == RN_RETRY_ELSEWHERE)
     return false;
-  const bool is_held = verdict == RN_RETRY_WAIT && !rn_job_may_move(job);
-  const bool was_held = job->cause != NULL;
   rn_job_leave(job, RN_BAL_CANCELLED);
   job->ops->rewind(job, ended);
-  if (is_held)
-    rn_holdback_add(job, was_held, text);
-  else
-    rn_job_queue(job, false);
+  rn_job_queue(job, false);
   return true;
 }
 
-/* A worker that has lost only its service knows the mark, and has another text. */
-static bool is_loss_of_worker(struct rn_setback s, const char *text, size_t len) {
-  const char *broken = rn_reason_text(RN_REASON_FWD_BROKEN);
-  return s.kind == RN_SETBACK_LOST && text != NULL && len == strlen(broken) &&
-         memcmp(text, broken, len) == 0;
+/* A queue tells shortly before the deadline that the job has waited in vain. The job's own timer
+ * still ends it, so that programs get one status for a timeout. False: no memory. */
+static bool awaits_timer(struct rn_job *job, struct rn_rpc_client_call *ended,
+                         struct rn_bin_str text) {
+  char *cause = strndup(text.p, text.len < RN_STATUS_TEXT_MAX ? text.len : RN_STATUS_TEXT_MAX);
+  if (cause == NULL)
+    return false;
+  rn_job_leave(job, RN_BAL_LATE);
+  job->ops->rewind(job, ended);
+  job->cause = cause;
+  job->has_waited = true;
+  return true;
+}
+
+/* Whether a server's timeout is so near the job's own that it must be the same one. */
+static bool is_at_deadline(const struct rn_job *job) {
+  return job->until_ns != 0 && rn_library_now(job->cl) + job->span_ns / 3 >= job->until_ns;
 }
 
 bool rn_job_takes_error(struct rn_job *job, struct rn_rpc_client_call *ended,
                         const struct rn_status *st, const char *text, size_t len) {
   const struct rn_setback s = rn_setback_of(st, text, len);
   const int32_t code = rn_answer_error_code(st, text, len);
+  const struct rn_bin_str said = { text != NULL ? text : "", len };
   if (rn_setback_says_not_run(st, text, len, job->method))
     rn_job_not_run(job);
   if (s.kind == RN_SETBACK_DRAINING && job->choice == NULL)
     note_drain(job);
-  if (goes_on(job, ended, s, code, (struct rn_bin_str){ text != NULL ? text : "", len }))
+  if (rn_marking_failed(job, s)) {
+    if (rn_again_has_waited(job->choice)) /* it keeps its turn, as after a worker that was full */
+      (void)rn_again_takes(job, RN_SETBACK_FULL, RN_RETRY_WAIT, RPCNET_CODE_RESOURCE_EXHAUSTED);
+    retry(job, ended, RN_BAL_CANCELLED);
+    return true;
+  }
+  if (goes_on(job, ended, s, code, said))
+    return true;
+  if (code == RPCNET_CODE_DEADLINE_EXCEEDED && job->state == RN_JOB_REFUSED &&
+      is_at_deadline(job) && job->ops->can_replay(job) && awaits_timer(job, ended, said))
     return true;
   if (code == RPCNET_CODE_UNAVAILABLE && job->choice == NULL) {
     job->detour.state = RN_DETOUR_NONE; /* this is no reason to move to the spare */
     rn_directors_suspect(&job->cl->directors);
   }
-  if (is_loss_of_worker(s, text, len) && rn_inquiry_takes(job, ended, NULL))
+  const bool has_lost_worker = s.kind == RN_SETBACK_LOST && s.is_of_worker;
+  const bool is_of_older = has_lost_worker ? s.is_older || !job->knows_marks
+                                           : s.kind == RN_SETBACK_UNMARKED && s.is_older;
+  if (is_of_older && rn_inquiry_takes(job, ended, NULL))
     return true;
   /* The server knows our deadline, and may notice it first. Programs get one status for that. */
   if (code == RPCNET_CODE_DEADLINE_EXCEEDED && rn_terms_is_due(rn_client_now(), job->until_ns))
     rn_job_expire(job);
+  else if (s.kind == RN_SETBACK_UNMARKED)
+    rn_job_fail(job, RN_REASON_CLIENT_LOST, RN_MARKING_LOST_TEXT);
   else if (s.kind == RN_SETBACK_DRAINING && !job->ops->is_stream)
     rn_job_fail(job, RN_REASON_CLIENT_DRAINING, "%s",
                 job->choice == NULL ? ", or the worker that it has chosen" : "");
@@ -115,9 +159,11 @@ bool rn_job_takes_error(struct rn_job *job, struct rn_rpc_client_call *ended,
 static void lose(struct rn_job *job, struct rn_rpc_client_call *ended, enum rn_setback_kind kind,
                  const char *cause) {
   struct rpcnet_client *cl = job->cl;
-  const enum rn_retry_verdict verdict =
-      decide(job, &job->retry, (struct rn_setback){ .kind = (uint8_t)kind });
-  if (verdict == RN_RETRY_NO && kind == RN_SETBACK_LOST && rn_inquiry_takes(job, ended, cause))
+  const struct rn_setback s = { .kind = (uint8_t)kind };
+  const enum rn_retry_verdict verdict = decide(job, &job->retry, s);
+  (void)rn_marking_failed(job, s);
+  if (verdict == RN_RETRY_NO && kind == RN_SETBACK_LOST && job->may_inquire &&
+      rn_inquiry_takes(job, ended, cause))
     return;
   if (verdict == RN_RETRY_NO)
     rn_job_fail(job, job->ops->is_stream ? RN_REASON_CLIENT_STREAM_LOST : RN_REASON_CLIENT_LOST,
@@ -223,18 +269,24 @@ void rn_jobs_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *conn
   }
 }
 
+/* Whether a job should leave a silent server, which may yet come back. Only an acknowledgement
+ * shows that a handler has taken the trait: without the mark, the job would fail elsewhere. */
+static bool leaves_silence(const struct rn_job *job, bool may_fail) {
+  struct rn_retry counts = job->retry;
+  const bool is_unheard = !job->ops->is_stream && !rn_rpc_client_is_acknowledged(job->rpc);
+  if (is_unheard && (may_fail || !job->idempotent))
+    return may_fail;
+  return decide(job, &counts, (struct rn_setback){ .kind = RN_SETBACK_LOST }) != RN_RETRY_NO;
+}
+
 bool rn_jobs_divert(struct rpcnet_client *cl, const struct rn_quic_conn *silent, bool may_fail) {
   struct rn_list jobs;
   bool any_remains = false;
   collect(cl, silent, &jobs);
   while (!rn_list_empty(&jobs)) {
     struct rn_job *job = put_back(&jobs);
-    struct rn_retry counts = job->retry;
-    const bool may_leave =
-        job->rpc != NULL &&
-        (decide(job, &counts, (struct rn_setback){ .kind = RN_SETBACK_LOST }) != RN_RETRY_NO ||
-         (may_fail && !job->ops->is_stream && !rn_rpc_client_is_acknowledged(job->rpc)));
-    if (may_leave && (job->choice == NULL || rn_place_other(cl->cluster, job, 0) != NULL))
+    if (job->rpc != NULL && leaves_silence(job, may_fail) &&
+        (job->choice == NULL || rn_place_other(cl->cluster, job, 0) != NULL))
       lose(job, NULL, RN_SETBACK_LOST, SILENT_TEXT);
     else
       any_remains = true;

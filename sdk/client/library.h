@@ -1,7 +1,8 @@
 /* sdk/client/library.h: what the files of librpcnet share. Only they include it.
  *
  *   open.c      options; open and close
- *   job.c       what calls and streams share; job_retry.c, holdback.c, inquiry.c: their retries
+ *   job.c       what calls and streams share; job_retry.c, holdback.c, marking.c, inquiry.c: their
+ *               retries; crowd.c: their limit
  *   calls.c     calls, from their start to their one answer; calls_user.c: the user's functions
  *   stream.c    streaming calls; stream_user.c: the user's functions
  *   terms.c     the options of one call or stream; terms_job.c: its parent
@@ -30,6 +31,7 @@
 #include <stdint.h>
 
 #include "client/answer.h"
+#include "client/crowd.h"
 #include "client/directors.h"
 #include "client/socket/client.h"
 #include "client/peer.h"
@@ -122,6 +124,8 @@ struct rpcnet_client {
   struct rn_list held_back; /* the queues of holdback.c */
   struct rn_list inquiries; /* the questions of inquiry.c */
   uint32_t active;          /* calls and streams that count for the option `calls` */
+  struct rn_crowd crowd;    /* these */
+  struct rn_marks *marks;   /* NULL: no handler has refused RN_TRAIT_IF_MARKED */
   uint64_t busy_ns;         /* when there last was something to do */
   uint64_t left_ns;         /* when a thread last gave back the turn */
   uint64_t read_ns;         /* when the sockets were last read */

@@ -313,9 +313,10 @@ struct rpcnet_client *rn_library_open(const char *server,
   cl->forks = rn_forks();
   pthread_mutex_init(&cl->lock, NULL);
   pthread_cond_init(&cl->changed, NULL);
-  struct rn_list *const lists[] = { &cl->all,       &cl->started,  &cl->cancelled,   &cl->waiters,
-                                    &cl->sent,      &cl->streams,  &cl->stream_news, &cl->followers,
-                                    &cl->held_back, &cl->inquiries };
+  struct rn_list *const lists[] = { &cl->all,         &cl->started,   &cl->cancelled,
+                                    &cl->waiters,     &cl->sent,      &cl->streams,
+                                    &cl->stream_news, &cl->followers, &cl->held_back,
+                                    &cl->inquiries,   &cl->crowd.jobs };
   for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
     rn_list_init(lists[i]);
   cl->epoll = cl->timer = cl->bell = -1;
@@ -377,6 +378,7 @@ static void library_free(struct rpcnet_client *cl) {
     write_sessions(cl);
   if (cl->io != NULL) {
     rn_holdback_free(cl);
+    free(cl->marks);
     rn_cluster_client_free(cl->cluster);
     rn_directors_fini(&cl->directors);
     rn_dialler_fini(&cl->server.dialler);

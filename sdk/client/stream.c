@@ -426,7 +426,7 @@ static bool job_send(struct rn_job *job, struct rn_quic_conn *conn) {
                                                       .coming = on_coming };
   struct rpcnet_stream *s = RN_LIST_ENTRY(job, struct rpcnet_stream, job);
   struct rn_context context;
-  rn_job_context(job, &context);
+  rn_job_context(job, conn, &context);
   context.has |= RN_HAS(BARE_ITEMS);
   if (rn_rpc_client_stream_with(rn_client_rpc(s->job.cl->io), conn, s->method, &context, 0, &events,
                                 s, &job->rpc) != RN_OK)

@@ -30,6 +30,7 @@ struct rpcnet_stream *rn_streams_open(struct rpcnet_client *cl, const struct rn_
   }
   rn_stream_init(s, cl);
   s->job.until_ns = s->job.span_ns != 0 ? rn_client_now() + s->job.span_ns : 0;
+  s->job.is_named = r->timeout_ms != 0;
   s->own_text = r->options != NULL;
   s->ready = ready;
   s->user = user;

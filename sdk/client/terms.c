@@ -198,7 +198,8 @@ uint64_t rn_terms_span_ns(uint32_t timeout_ms) {
 
 bool rn_terms_new(const struct rn_options *options, struct rn_terms **out, uint64_t *span_ns) {
   const struct rpcnet_call_options *o = &options->given;
-  *span_ns = rn_terms_span_ns(o->timeout_ms);
+  const uint32_t limit_ms = o->limit_ms < UINT32_MAX ? (uint32_t)o->limit_ms : UINT32_MAX;
+  *span_ns = rn_terms_span_ns(o->timeout_ms != 0 ? o->timeout_ms : limit_ms);
   *out = NULL;
   if (!options->known)
     return terms_wrong("options of the call: begin with RPCNET_SIZE, and set nothing that this "

@@ -272,6 +272,7 @@ static void deliver(struct rpcnet_stream *c, uint64_t value) {
   } else if (type == RN_UP_ITEM_ERROR) {
     add_item(c, rn_test_answer(RPCNET_ANSWER_OK, RN_WIRE_FAILED_TEXT, strlen(RN_WIRE_FAILED_TEXT)),
              true);
+  } else if (type == RN_UP_OCCUPY) { /* a test has no slots */
   } else if (type == RN_UP_AHEAD) {
     send_ahead(c);
   } else if (type == RN_UP_TAKEN) {

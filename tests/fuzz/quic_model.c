@@ -199,6 +199,7 @@ void rn_quic_stream_stop(struct rn_quic_stream *s, uint64_t code) {
 
 /* The delay never ends here, so the peer may send anything behind the answer. */
 void rn_quic_stream_stop_after_answer(struct rn_quic_stream *s) { CHECK(s->open); }
+void rn_quic_drain_takes(struct rn_quic_stream *s) { CHECK(s->open); }
 
 void rn_quic_stream_set_user(struct rn_quic_stream *s, void *user) { s->user = user; }
 void *rn_quic_stream_user(const struct rn_quic_stream *s) { return s->user; }
@@ -233,6 +234,7 @@ struct rn_wheel *rn_quic_wheel(const struct rn_quic *q) {
 uint64_t rn_quic_now(const struct rn_quic *q) { return rn_wheel_now(&q->wheel); }
 
 bool rn_quic_conn_has_blocks(const struct rn_quic_conn *c) { return c->blocks; }
+bool rn_quic_conn_has_marks(const struct rn_quic_conn *c) { return c->blocks; }
 bool rn_quic_stream_has_blocks(const struct rn_quic_stream *s) { return s->conn->blocks; }
 
 void rn_quic_conn_path(const struct rn_quic_conn *c, struct rn_path *out) {

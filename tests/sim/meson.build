@@ -59,7 +59,7 @@ endforeach
 # Queues, places and overload.
 sim_wait = executable('test_wait', 'test_wait.c', 'wait/director.c', 'wait/worker.c', 'wait/world.c', 'seeds.c', include_directories: inc,
   dependencies: [wait_dep, balance_dep, sys_dep, dep_m], c_args: sim_args)
-foreach name : ['ideal', 'short', 'goodput', 'surge', 'batch', 'calm', 'hits', 'spared', 'troubles']
+foreach name : ['ideal', 'short', 'goodput', 'surge', 'batch', 'calm', 'hits', 'database', 'spared', 'troubles']
   test('sim_wait_' + name, sim_wait, args: ['--scenario', name], suite: 'sim', timeout: 300)
 endforeach
 # A bounded hash moves waiting calls to a worker without a service, which must not get them again and again.
@@ -78,11 +78,15 @@ harmless_plan = executable('harmless_plan', 'harmless_plan.c', link_with: harmle
 # Client, control and data plane meet in no other program, and have a few names in common. So the callers are a shared library, and one function is renamed.
 harmless_callers = shared_library('harmless_callers', 'harmless/callers.c', 'harmless/sockets.c', include_directories: [inc, harness_inc],
   link_with: library_objects, dependencies: [client_dep, balance_dep], link_args: '-Wl,--exclude-libs,ALL', override_options: 'b_lundef=false')
-sim_harmless = executable('test_harmless', 'test_harmless.c', 'harmless/lcores.c', 'harmless/machine.c', 'harmless/node.c', 'harmless/play.c',
-  'harmless/port.c', 'harmless/scenarios.c', 'harmless/service.c', 'seeds.c', '../../dataplane/control.c', '../../dataplane/inspect.c',
+machines_lib = static_library('rn_machines', 'harmless/lcores.c', 'harmless/machine.c', 'harmless/node.c', 'harmless/port.c', 'harmless/run.c', 'seeds.c',
+  '../../dataplane/control.c', '../../dataplane/inspect.c',
   objects: rpcnet_dataplane.extract_objects('capture.c', 'dial.c', 'events.c', 'modules.c', 'quic_of.c', 'settings.c', 'setup.c'),
-  c_args: '-Drn_inspect_qlog=rn_lcore_inspect_qlog', include_directories: inc, link_with: [harmless_callers, harmless_plan_lib],
+  c_args: '-Drn_inspect_qlog=rn_lcore_inspect_qlog', include_directories: inc,
   dependencies: [app_dep, control_dep, dep_net, harness_dep, lcore_parts_dep, serve_dep])
+machines_dep = declare_dependency(link_whole: machines_lib, include_directories: inc,
+  dependencies: [app_dep, control_dep, dep_net, harness_dep, lcore_parts_dep, serve_dep])
+sim_harmless = executable('test_harmless', 'test_harmless.c', 'harmless/play.c', 'harmless/scenarios.c', 'harmless/service.c',
+  link_with: [harmless_callers, harmless_plan_lib], dependencies: machines_dep)
 test('sim_harmless', sim_harmless, args: ['--seeds', get_option('b_sanitize').contains('address') ? '2' : '10'], suite: ['sim', 'whole'], timeout: 300)
 foreach text : import('fs').read('harmless/scenarios.c').split('\nSCENARIO(')
   name = text.split(',')[0]

@@ -6,22 +6,15 @@
 #include <rpcnet/context.h>
 #include <rpcnet/status.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <sys/resource.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "harmless/machine.h"
 #include "harmless/play.h"
+#include "harmless/run.h"
 #include "harmless/scenarios.h"
-#include "harness/fixed.h"
-#include "seeds.h"
-#include "sys/log.h"
 
 #define SEEDS         2000u
 #define NOT_GIVEN     UINT64_MAX
 #define QUALIFY_LEAST 0.8
-#define CPU_MOST_S    300u /* for one seed: ends a loop that never stops */
 
 static const char usage[] =
     "usage: test_harmless [--scenario NAME] [--seed FIRST] [--seeds LAST]\n"
@@ -77,26 +70,16 @@ static bool plan_passes(const struct plan *p, const struct record *records) {
   return passes;
 }
 
-/* Each seed has a process of its own, so that no seed depends on earlier ones. */
-static bool seed_passes(const struct scenario *scenario, uint64_t seed, const struct pki *pki,
+static bool seed_passes(const void *scenario, uint64_t seed, const struct pki *pki,
                         const char *dir) {
   static struct plan plan;
-  int status = 0;
-  const pid_t child = fork();
-  if (child == 0) {
-    must(setrlimit(RLIMIT_CPU, &(struct rlimit){ CPU_MOST_S, CPU_MOST_S }), "a limit");
-    if (scenario != NULL)
-      scenario_plan(scenario, seed, &plan);
-    else
-      plan_draw(&plan, seed, PLAN_SECONDS, 1);
-    if (machine_traces)
-      plan_print(&plan);
-    _exit(plan_passes(&plan, play(&plan, pki, dir)) ? 0 : 1);
-  }
-  must(child < 0 || waitpid(child, &status, 0) != child, "a process");
-  if (WIFSIGNALED(status))
-    printf("seed=%" PRIu64 " ended by signal %d\n", seed, WTERMSIG(status));
-  return status == 0;
+  if (scenario != NULL)
+    scenario_plan(scenario, seed, &plan);
+  else
+    plan_draw(&plan, seed, PLAN_SECONDS, 1);
+  if (machine_traces)
+    plan_print(&plan);
+  return plan_passes(&plan, play(&plan, pki, dir));
 }
 
 /* An oracle that excuses many calls proves little. */
@@ -115,19 +98,8 @@ static bool enough_qualify(void) {
   return qualified >= QUALIFY_LEAST * drawn;
 }
 
-static void remove_sockets(const char *dir) {
-  char path[64];
-  for (uint32_t i = 0; i < PLAN_HOSTS; i++) {
-    snprintf(path, sizeof(path), "%s/%u", dir, i);
-    (void)unlink(path);
-  }
-  (void)rmdir(dir);
-}
-
 int main(int argc, char **argv) {
-  char dir[] = "/tmp/rpcnet-harmless-XXXXXX";
   struct seeds seeds;
-  uint32_t failed = 0;
   if (!seeds_asked_for(argc, argv, usage, NOT_GIVEN, &seeds))
     return 2;
   const struct scenario *scenario = seeds.scenario != NULL ? scenario_named(seeds.scenario) : NULL;
@@ -137,17 +109,6 @@ int main(int argc, char **argv) {
     seeds.from = seeds.to = scenario->seed;
   else if (seeds.to == NOT_GIVEN)
     seeds.to = SEEDS;
-  machine_traces = seeds.from == seeds.to;
-  setvbuf(stdout, NULL, _IOLBF, 0);
-  setenv("UV_USE_IO_URING", "0", 1);
-  rn_log_init("node", machine_traces ? RN_LOG_INFO : RN_LOG_ERROR);
-  must(mkdtemp(dir) == NULL, dir);
-  fixed_seed(0);
-  struct pki *pki = pki_new(PKI_P256);
-  for (uint64_t seed = seeds.from; seed <= seeds.to; seed++)
-    failed += !seed_passes(scenario, seed, pki, dir);
-  printf("%u of %" PRIu64 " seeds failed\n", failed, seeds.to - seeds.from + 1);
-  pki_free(pki);
-  remove_sockets(dir);
+  const uint32_t failed = run_seeds(&seeds, seed_passes, scenario);
   return (machine_traces || scenario != NULL || enough_qualify()) && failed == 0 ? 0 : 1;
 }

@@ -22,7 +22,8 @@ __attribute__((format(printf, 3, 4))) static void judge(const struct plan *p, bo
   static const char *const services[] = {
     "group", "threads", "both", "undeclared", "plain", "mixed"
   };
-  static const char *const jobs[] = { "fixed", "uniform", "exponential", "tenth long", "few long" };
+  static const char *const jobs[] = { "fixed",      "uniform",  "exponential",
+                                      "tenth long", "few long", "third long" };
   va_list args;
   failures += !ok;
   if (ok && !prints_all)
@@ -288,6 +289,28 @@ static void spared(struct plan p) {
   }
 }
 
+/* A service without a queue has a database that is slow for a few seconds. */
+static void database(struct plan p) {
+  p.workers = 1;
+  p.places = PLACES_MAX;
+  p.service = SERVICE_UNDECLARED;
+  p.deadline_ns = 2 * SECOND;
+  p.phases[0] = (struct phase){ .lasts_ns = 6 * SECOND, .load = 0.14 };
+  p.phases[1] =
+      (struct phase){ .lasts_ns = (2 + p.seed % 6) * SECOND, .load = 0.14, .stall_ns = 2500 * MS };
+  p.phases[2] = (struct phase){ .lasts_ns = 5 * SECOND, .load = 0.14 };
+  p.phases[3] = (struct phase){ .lasts_ns = 20 * SECOND, .load = 0.14 };
+  p.job_ns = 467 * MS;
+  for (uint32_t i = 0; i < 12; i++) {
+    p.directors = i % 2;
+    p.director_lcores = p.worker_lcores = 1 + i / 2 % 2;
+    p.jobs = (enum jobs[]){ JOBS_THIRD_LONG, JOBS_UNIFORM, JOBS_FIXED }[i / 4];
+    const struct outcome o = world_run(&p);
+    judge(&p, 100 * o.of[3].succeeded >= 98 * o.of[3].offered,
+          "%u of %u succeed from 5 s after the spell", o.of[3].succeeded, o.of[3].offered);
+  }
+}
+
 static void goodput(struct plan p) { each_setting(p, play_goodput); }
 static void surge(struct plan p) { each_setting(p, play_surge); }
 static void batch(struct plan p) { each_setting(p, play_batch); }
@@ -353,11 +376,12 @@ int main(int argc, char **argv) {
     const char *name;
     void (*play)(struct plan p);
     uint32_t seeds;
-  } scenarios[] = { { "ideal", ideal, 3 },     { "short", short_jobs, 3 },
-                    { "goodput", goodput, 6 }, { "surge", surge, 6 },
-                    { "batch", batch, 3 },     { "calm", calm, 30 },
-                    { "hits", hits, 4 },       { "spared", spared, 40 },
-                    { "tail", tail, 4 },       { "troubles", troubles, 1500 } };
+  } scenarios[] = { { "ideal", ideal, 3 },       { "short", short_jobs, 3 },
+                    { "goodput", goodput, 6 },   { "surge", surge, 6 },
+                    { "batch", batch, 3 },       { "calm", calm, 30 },
+                    { "hits", hits, 4 },         { "spared", spared, 40 },
+                    { "tail", tail, 4 },         { "troubles", troubles, 1500 },
+                    { "database", database, 12 } };
   uint32_t played = 0;
   struct seeds asked;
   if (!seeds_asked_for(argc, argv, usage, 0, &asked))

@@ -174,6 +174,7 @@ struct rn_tls_conn {
   /* Set when TLS needs a signature: the endpoint then calls rn_tls_sign_request. */
   bool sign_wanted;
   bool peer_has_claims; /* rn_quic_conn_has_claims */
+  bool peer_has_marks;  /* rn_quic_conn_has_marks */
   bool blocks_allowed;  /* rn_tls_allow_blocks */
   bool blocks; /* the ALPN name is rpcnet/1; of a client that is early: that of its ticket */
 };

@@ -145,12 +145,14 @@ struct level_keys {
   uint8_t iv[RN_AEAD_IV_BYTES];
 };
 
-/* The empty transport parameter 0x3e63: a server of rpcnet/1 takes claims. */
-static const uint8_t claims_param[] = { 0x7e, 0x63, 0 };
+/* Empty transport parameters of a server of rpcnet/1: 0x3e63 says that it takes claims, and 0x3e64
+ * that it knows RN_TRAIT_IF_MARKED. */
+#define EMPTY_PARAM_BYTES 3u
+static const uint8_t own_params[] = { 0x7e, 0x63, 0, 0x7e, 0x64, 0 };
 
-static bool has_claims_param(const uint8_t *at, const uint8_t *end) {
-  for (uint64_t id, len; (size_t)(end - at) >= sizeof(claims_param); at += len) {
-    if (memcmp(at, claims_param, sizeof(claims_param)) == 0)
+static bool has_param(const uint8_t *at, const uint8_t *end, const uint8_t *param) {
+  for (uint64_t id, len; (size_t)(end - at) >= EMPTY_PARAM_BYTES; at += len) {
+    if (memcmp(at, param, EMPTY_PARAM_BYTES) == 0)
       return true;
     if (!read_varint(&at, end, &id) || !read_varint(&at, end, &len) || len > (size_t)(end - at))
       break;
@@ -164,12 +166,12 @@ static int set_local_params(struct rn_tls_conn *tc) {
   if (tc->local_tp == NULL)
     return NGTCP2_ERR_NOMEM;
   ngtcp2_ssize n = ngtcp2_conn_encode_local_transport_params(tc->conn, tc->local_tp,
-                                                             LOCAL_TP_BYTES - sizeof(claims_param));
+                                                             LOCAL_TP_BYTES - sizeof(own_params));
   if (n < 0)
     return (int)n;
   if (tc->server && tc->blocks) {
-    memcpy(tc->local_tp + n, claims_param, sizeof(claims_param));
-    n += (ngtcp2_ssize)sizeof(claims_param);
+    memcpy(tc->local_tp + n, own_params, sizeof(own_params));
+    n += (ngtcp2_ssize)sizeof(own_params);
   }
   return SSL_set_quic_tls_transport_params(tc->ssl, tc->local_tp, (size_t)n) == 1
              ? 0
@@ -281,7 +283,9 @@ static int got_params(SSL *ssl, const unsigned char *params, size_t bytes, void 
   (void)ssl;
   if (tc->ending)
     return 0;
-  tc->peer_has_claims = bytes > 0 && has_claims_param(params, params + bytes);
+  tc->peer_has_claims = bytes > 0 && has_param(params, params + bytes, own_params);
+  tc->peer_has_marks =
+      bytes > 0 && has_param(params, params + bytes, own_params + EMPTY_PARAM_BYTES);
   int rv = ngtcp2_conn_decode_and_set_remote_transport_params(tc->conn, params, bytes);
   if (rv != 0)
     ngtcp2_conn_set_tls_error(tc->conn, rv);

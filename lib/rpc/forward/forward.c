@@ -62,6 +62,18 @@ static void *route_of(void *ctx, enum rn_handler_kind kind, const char *name, si
 static void forward_take(void *ctx, void *route, const struct rn_rpc_arrival *a,
                          const uint8_t *bytes, size_t len, bool fin);
 
+static void add_calls(void *ctx, struct rn_horizon *h) {
+  const struct rn_forward *f = ctx;
+  for (const struct rn_list *n = f->calls.next; n != &f->calls; n = n->next) {
+    const struct fwd_call *k = RN_LIST_ENTRY(n, struct fwd_call, node);
+    rn_horizon_add(
+        h, (struct rn_running_call){ .begun_ns = k->begun_ns,
+                                     .deadline_ns = k->expires_ns != UINT64_MAX ? k->expires_ns : 0,
+                                     .is_stream = k->kind == RN_HANDLER_STREAMING,
+                                     .is_unnamed = (k->traits & RN_TRAIT_UNNAMED) != 0 });
+  }
+}
+
 int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forward **out) {
   if (!limits_ok(&p->limits) || p->quic == NULL || p->pool == NULL || p->server == NULL ||
       p->ops == NULL)
@@ -116,6 +128,15 @@ const struct rn_rpc_diversion *rn_forward_diversion(const struct rn_forward *f) 
   return &f->diversion;
 }
 
+struct rn_drain_holder rn_forward_holder(struct rn_forward *f) {
+  return (struct rn_drain_holder){ add_calls, f };
+}
+
+void rn_forward_changed(struct rn_forward *f) {
+  rn_marks_doubt(&f->marks);
+  rn_dispatch_changed(f->dispatch);
+}
+
 struct rn_dispatch *rn_forward_dispatch(struct rn_forward *f) { return f->dispatch; }
 
 /* ---- new calls ---- */
@@ -156,7 +177,7 @@ static void call_init(struct fwd_call *k, struct rn_forward *f, struct rn_forwar
   k->has_standby = (a->context.has & RN_HAS(STANDBY)) != 0;
   k->resends = (a->context.has & RN_HAS(ATTEMPTS)) != 0;
   k->relayed = a->from_proxy;
-  k->repeats = route->cfg->idempotent && route->tries > 1;
+  marks_begin(k, a);
   k->may_have_run = k->counted = k->has_empty = k->has_flow = false;
   k->request = REQUEST_PARTIAL;
   k->response = RESPONSE_AWAITED;
@@ -310,6 +331,10 @@ static void call_begin(struct fwd_call *k, const struct fwd_first *first) {
   int err = context_keep(k, first->context);
   if (err != RN_OK) {
     end_failed(k, err == RN_ERR_TOOBIG ? RN_REASON_FWD_CONTEXT : RN_REASON_FWD_BUFFERS);
+    return;
+  }
+  if (k->marking == MARKING_REQUIRED && marks_refuse(k)) {
+    end_failed(k, RN_REASON_APP_UNMARKED);
     return;
   }
   err = try_begin(k, &k->tries[0], first);

@@ -22,6 +22,7 @@
 #include <stdint.h>
 
 #include "rpc/divert.h"
+#include "rpc/drain.h"
 #include "rpc/forward/pool.h"
 #include "rpc/metering.h"
 #include "rpc/server.h"
@@ -116,9 +117,10 @@ struct rn_forward_times {
   uint64_t asked_ns;  /* from the request's last byte until the answer's end was passed on */
 };
 
-/* What a worker has answered: a result, the first good item of a stream, or an error. */
+/* What a worker has answered: a result, the first good item of a stream, its end, or an error. */
 struct rn_forward_reply {
   enum rpcnet_code code;
+  bool goes_on; /* it is the first item */
   /* An error that a handler chose as its answer, such as NOT_FOUND, or the end of the caller's own
    * time. It is not the worker's fault. */
   bool is_answer;
@@ -138,6 +140,8 @@ struct rn_forward_ops {
               struct rn_addr *addr);
   /* When a worker last stopped serving q's method; 0: not lately. May be NULL. */
   uint64_t (*gone_ns)(void *ctx, const struct rn_forward_question *q);
+  /* Whether any worker that takes calls may have q's method, answering or not. May be NULL. */
+  bool (*is_offered)(void *ctx, const struct rn_forward_question *q);
   /* Whether a worker other than the one at `except` answers, and may have q's method. */
   bool (*has_worker)(void *ctx, const struct rn_forward_question *q, const struct rn_addr *except);
   /* The key that `pick` gives to rn_dispatch_may for this worker, before `ended`. */
@@ -177,6 +181,7 @@ struct rn_forward_limits {
 
 struct rn_forward_config {
   uint32_t replay_bytes; /* of a request, kept for a retry; a longer request is not retried */
+  bool learns_marks; /* by wait/marks.h. Else only calls that have a trait are passed on with it */
 };
 
 struct rn_forward_params {
@@ -199,13 +204,19 @@ int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forw
 /* For rn_rpc_server_divert. */
 const struct rn_rpc_diversion *rn_forward_diversion(const struct rn_forward *f);
 
+/* For rn_rpc_server_add_holder. */
+struct rn_drain_holder rn_forward_holder(struct rn_forward *f);
+
 /* The routes have changed. Calls that wait for a place go on with the present ones. */
 void rn_forward_reroute(struct rn_forward *f);
+
+/* The workers, or their methods, have changed. */
+void rn_forward_changed(struct rn_forward *f);
 
 /* From now on, calls that would wait go back to clients that can send them elsewhere. */
 void rn_forward_drain(struct rn_forward *f);
 
-/* For its counters, and for rn_dispatch_changed. */
+/* For its counters. */
 struct rn_dispatch *rn_forward_dispatch(struct rn_forward *f);
 
 /* The counters so far; the pointer stays valid. */

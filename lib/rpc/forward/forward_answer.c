@@ -18,6 +18,8 @@ static bool tell(const struct fwd_try *t, const struct rn_forward_reply *r) {
 
 static void tell_result(const struct fwd_try *t) {
   static const struct rn_forward_reply result = { .code = RPCNET_CODE_OK };
+  if (t->if_marked)
+    rn_marks_note(&t->call->f->marks, t->call->method_key, RN_MARK_POSSIBLE, 0);
   (void)tell(t, &result);
 }
 
@@ -26,14 +28,15 @@ static bool tell_error(const struct fwd_try *t) {
   struct fwd_reading *r = &k->reading;
   /* A worker that refuses a call for its schema is healthy, and must not be ejected. */
   const bool is_unable = r->refused && r->code != RPCNET_CODE_FAILED_PRECONDITION;
-  const bool is_answer =
-      r->code != RPCNET_CODE_OK && !is_unable && !rn_code_counts_as_failure(r->code);
+  const bool is_answer = r->code != RPCNET_CODE_OK && !is_unable && !rn_code_blames_peer(r->code);
   const bool expired =
       r->code == RPCNET_CODE_DEADLINE_EXCEEDED && k->expires_ns <= forward_now(k->f) + EARLY_NS;
   if (r->code == RPCNET_CODE_OK)
     r->code = (uint8_t)rn_code_of_text(k->text, r->text_bytes);
-  return tell(t, &(struct rn_forward_reply){ (enum rpcnet_code)r->code, is_answer || expired, false,
-                                             k->text, r->text_bytes });
+  return tell(t, &(struct rn_forward_reply){ .code = (enum rpcnet_code)r->code,
+                                             .is_answer = is_answer || expired,
+                                             .text = k->text,
+                                             .text_bytes = r->text_bytes });
 }
 
 void answer_has_status(struct fwd_call *k, const struct rn_status *st) {
@@ -82,19 +85,21 @@ static bool read_unary(const struct fwd_try *t, const uint8_t *data, size_t len,
 /* ---- streaming ---- */
 
 static void tell_good(const struct fwd_try *t) {
+  static const struct rn_forward_reply first = { .code = RPCNET_CODE_OK, .goes_on = true };
   t->call->reading.is_error = false;
   if (!t->call->reading.good)
-    tell_result(t);
+    (void)tell(t, &first);
   t->call->reading.good = true;
 }
 
 void answer_stream_ends(const struct fwd_try *t) {
   t->call->reading.done = true;
   t->call->reading.is_error |= t->call->reading.code != RPCNET_CODE_OK;
+  t->call->reading.good |= !t->call->reading.is_error;
   if (t->call->reading.is_error)
     (void)tell_error(t);
   else
-    tell_good(t);
+    tell_result(t);
 }
 
 /* Reads what data has of the present item's bytes. Returns how many those are. */

@@ -31,6 +31,9 @@ static void forward_count(struct rn_forward *f, enum rn_reason why) {
     [RN_REASON_FWD_UNREAD] = &st->unread,
     [RN_REASON_FWD_CUT] = &st->cut,
     [RN_REASON_FWD_EXPIRED] = &st->errors_expired,
+    [RN_REASON_FWD_WAITED] = &st->errors_expired,
+    [RN_REASON_FWD_UNREACHED] = &st->errors_expired,
+    [RN_REASON_DEADLINE_WAITING] = &st->errors_expired,
     [RN_REASON_FWD_CONTEXT] = &st->errors_context,
     [RN_REASON_TOO_SLOW] = rn_gauge_counter(f->server),
     [RN_REASON_STALLED] = rn_gauge_counter(f->server),
@@ -63,6 +66,7 @@ static void forward_answer(struct rn_quic_stream *s, enum rn_handler_kind kind, 
 static struct rn_rpc_ending ending_of(const struct rn_forward *f, const struct rn_status *st) {
   return (struct rn_rpc_ending){ .code = (enum rpcnet_code)st->code,
                                  .not_run = (st->has & RN_HAS(NOT_RUN)) != 0,
+                                 .turned_back = (st->has & RN_HAS(UNMARKED)) != 0,
                                  .text = st->text != NULL ? st->text : "",
                                  .text_bytes = st->text_bytes,
                                  .ended_ns = forward_now(f) };
@@ -280,7 +284,9 @@ static struct rn_status status_for(const struct fwd_call *k, enum rn_reason why,
   if (!may_have_run) {
     st.has |= refusal_fields(why, k->caller_key);
   } else if (why == RN_REASON_FWD_BROKEN) {
-    st.has |= RN_HAS(ATTEMPTS) | (k->repeats && k->replay == REPLAY_NONE ? RN_HAS(IDEMPOTENT) : 0);
+    const bool repeats = k->repeats || (k->last != NULL && k->last->if_marked);
+    st.has |= RN_HAS(ATTEMPTS) | (repeats && k->replay == REPLAY_NONE ? RN_HAS(IDEMPOTENT) : 0);
+    st.has |= k->met_older ? RN_HAS(OLDER_PEER) : 0;
     st.attempts = (uint8_t)rn_least(k->retry.attempts + 1u, UINT8_MAX);
   } else if (why == RN_REASON_FWD_BUFFERS && k->may_have_run && k->response == RESPONSE_AWAITED) {
     st.has |= RN_HAS(ATTEMPTS) | RN_HAS(IDEMPOTENT); /* it stays the loss that we were retrying */
@@ -322,8 +328,30 @@ static void tell_client(struct fwd_call *k, enum rn_reason why, const struct rn_
   }
 }
 
+/* The client sends the call again without its trait, so nothing is counted as an error. */
+static void end_unmarked(struct fwd_call *k) {
+  const struct rn_status st =
+      rn_reason_status(RN_REASON_APP_UNMARKED, RN_HAS(NOT_RUN) | RN_HAS(UNMARKED) |
+                                                   (k->met_older ? RN_HAS(OLDER_PEER) : 0));
+  if (k->place == PLACE_QUEUED)
+    queue_give_up(k);
+  k->f->stats.unmarked++;
+  tell_outcome(k, RN_RPC_CANCELLED, &st);
+  if (k->client != NULL)
+    forward_answer(k->client, k->kind, k->id, &st, k->request == REQUEST_FIN);
+  end(k, RN_FORWARD_DROPPED);
+}
+
 void end_failed(struct fwd_call *k, enum rn_reason why) {
   char text[RN_DEADLINE_TEXT_BYTES];
+  if (why == RN_REASON_APP_UNMARKED ||
+      (why == RN_REASON_FWD_NO_WORKER && k->met_older && k->marking == MARKING_REQUIRED)) {
+    why = RN_REASON_FWD_BROKEN;
+    if (!k->may_have_run) {
+      end_unmarked(k);
+      return;
+    }
+  }
   const struct rn_status st = status_for(k, why, text);
   const bool timed_out = why == RN_REASON_FWD_LATE || why == RN_REASON_FWD_EXPIRED;
   forward_count(k->f, why);

@@ -3,6 +3,7 @@
  *   forward.c        memory, new calls, stream events
  *   forward_time.c   the route's timeout, and what counts as progress
  *   forward_try.c    tries: workers are chosen, reached, replaced
+ *   forward_marks.c  which tries may be repeated
  *   forward_queue.c  calls that wait for a place, and their claims
  *   forward_pump.c   passes on bytes
  *   forward_credit.c gives credit for them
@@ -21,6 +22,7 @@
 #include "util/share.h"
 #include "util/slab.h"
 #include "util/wheel.h"
+#include "wait/marks.h"
 #include "wait/retry.h"
 #include "wire/reason.h"
 
@@ -71,6 +73,8 @@ struct fwd_try {
   uint16_t context_bytes; /* that its stream has before the request */
   uint8_t state;          /* enum try_state; written by try_set_state only */
   bool blocks : 1;        /* the worker speaks rpcnet/1 */
+  bool is_older : 1;      /* it does, but does not know RN_TRAIT_IF_MARKED */
+  bool if_marked : 1;     /* the try has that trait */
   bool fin_sent : 1;
   bool waits : 1;  /* counted in rn_forward.wait_share */
   bool closed : 1; /* the worker takes no more of the request */
@@ -147,6 +151,14 @@ enum fwd_replay {
   REPLAY_HEDGE, /* also a second worker beside a slow one */
 };
 
+/* Which handlers may run a call that no declared mark covers. It only rises. */
+enum fwd_marking {
+  MARKING_NONE,     /* any: it is a stream, or a handler has refused the trait */
+  MARKING_TRIED,    /* any, but a try has the trait unless rn_forward.marks is against it */
+  MARKING_WANTED,   /* a marked process was lost with it: marked ones, or those of older workers */
+  MARKING_REQUIRED, /* only marked ones */
+};
+
 struct fwd_call {
   struct rn_forward *f;
   struct rn_quic_stream *client; /* NULL: closed */
@@ -159,6 +171,7 @@ struct fwd_call {
   struct rn_meter *meter;   /* may be NULL */
   uint64_t expires_ns;      /* when the caller's own time runs out; UINT64_MAX: never */
   uint64_t memo;            /* rn_forward_question.memo */
+  uint64_t method_key;      /* for rn_forward.marks, unless MARKING_NONE */
   uint64_t note[2];         /* rn_rpc_arrival.note */
   uint64_t req_credited, resp_credited; /* up to these offsets the stream got credit */
   uint64_t id;                          /* unary */
@@ -177,6 +190,8 @@ struct fwd_call {
   uint32_t chunks;                      /* buffers that the call holds */
   struct rn_retry retry;
   uint8_t request, response, place, replay; /* enum fwd_request, and so on */
+  uint8_t marking;                          /* enum fwd_marking */
+  uint8_t traits;                           /* of the client's context */
   uint8_t events;                           /* that are being handled: call_enter */
   uint8_t tried_count;
   uint8_t try_count;    /* for the log; without those that found no free slot */
@@ -190,8 +205,9 @@ struct fwd_call {
   bool has_standby;     /* the same */
   bool resends;         /* its context has ATTEMPTS: the client keeps the whole request */
   bool relayed;         /* the client is a gateway or a director */
-  bool repeats;         /* the route lets it run twice */
+  bool repeats;         /* the route or the client lets it run twice */
   bool may_have_run;    /* a try that has ended may have started a handler */
+  bool met_older;       /* a worker that does not know RN_TRAIT_IF_MARKED was lost or left out */
   bool counted;         /* in route->in_flight */
   bool has_empty;       /* the request has an empty item */
   bool has_flow;        /* `flow` is initialised */
@@ -231,6 +247,7 @@ struct rn_forward {
   struct rn_share *window_share; /* credit beyond first windows, in bytes */
   struct rn_credit_pool credits; /* keeps the books of window_share */
   bool drains;
+  struct rn_marks marks;
   struct fwd_caller {
     uint32_t chunks;
     uint64_t claims_until_ns; /* a whole request of the caller waits, and may have a claim */
@@ -365,6 +382,26 @@ uint64_t try_look_ns(const struct fwd_call *k);
 bool try_is_live(const struct fwd_try *t);
 /* Whether t has a stream that takes more of the request. */
 bool try_listens(const struct fwd_try *t);
+
+/* forward_marks.c */
+/* Sets k->repeats and k->marking of a new call. */
+void marks_begin(struct fwd_call *k, const struct rn_rpc_arrival *a);
+/* Whether the client's RN_TRAIT_IF_MARKED is known to be in vain. */
+bool marks_refuse(struct fwd_call *k);
+/* Decides whether t, which is about to go over c, has the trait. False: it must not go there. */
+bool marks_open(struct fwd_try *t, const struct rn_quic_conn *c);
+/* The traits for t's worker. */
+static inline uint8_t marks_traits(const struct fwd_try *t) {
+  const struct fwd_call *k = t->call;
+  return (uint8_t)((k->traits & (RN_TRAIT_UNNAMED | RN_TRAIT_CHILD)) |
+                   (k->repeats ? RN_TRAIT_REPEATS : 0) | (t->if_marked ? RN_TRAIT_IF_MARKED : 0));
+}
+/* t has failed with s. Returns whether the call can go on without the trait. */
+bool marks_failed(struct fwd_try *t, struct rn_setback s);
+/* Whether the call may run again if t is lost. */
+static inline bool try_may_repeat(const struct fwd_try *t) {
+  return t->call->repeats || t->if_marked;
+}
 
 /* forward_queue.c */
 extern const struct rn_dispatch_ops fwd_dispatch_ops;

@@ -33,7 +33,8 @@ static void fill_job(struct fwd_call *k, const struct fwd_first *first) {
            .client = k->holder,
            .caller_key = k->caller_key,
            .rtt_ns = rn_quic_conn_rtt_ns(rn_quic_stream_conn(k->client)),
-           .is_silent = unary && !has_deadline },
+           .is_silent = !has_deadline || (k->traits & RN_TRAIT_UNNAMED) != 0,
+           .has_timer = has_deadline && end_ns == k->expires_ns },
     .method = rn_siphash(k->f->hash_key, q.method, q.method_bytes) + r->counts + (unary ? 0 : 2),
     .most = r->cfg->max_per_worker,
     .counts = r->counts,
@@ -48,16 +49,29 @@ void queue_make_job(struct fwd_call *k, const struct fwd_first *first) {
   k->place = PLACE_JOB;
 }
 
+/* Why k has waited for all of its time, in a queue that stood still. */
+static enum rn_reason reason_of_wait(struct fwd_call *k) {
+  const struct rn_forward *f = k->f;
+  uint8_t head[HEAD_BYTES];
+  const struct rn_forward_question q = try_question(k, NULL, head);
+  if (k->may_have_run)
+    return RN_REASON_FWD_EXPIRED;
+  if (f->ops->has_worker(f->ctx, &q, &(struct rn_addr){ 0 }))
+    return RN_REASON_DEADLINE_WAITING;
+  return f->ops->is_offered != NULL && f->ops->is_offered(f->ctx, &q) ? RN_REASON_FWD_UNREACHED
+                                                                      : RN_REASON_FWD_WAITED;
+}
+
 static void refuse(struct fwd_call *k, enum rn_verdict why) {
   static const enum rn_reason reasons[] = { [RN_SHED] = RN_REASON_FWD_SHED,
                                             [RN_QUEUE_FULL] = RN_REASON_FWD_QUEUE,
                                             [RN_UNSERVED] = RN_REASON_FWD_UNSERVED };
-  end_failed(k, reasons[why]);
+  end_failed(k, why == RN_EXPIRED ? reason_of_wait(k) : reasons[why]);
 }
 
 /* Clients of the Rust crate never send a call again, so theirs stay. */
 static void give_back(struct fwd_call *k) {
-  if (k->f->drains && k->blocks && !k->may_have_run)
+  if (k->f->drains && k->blocks && !k->may_have_run && (k->traits & RN_TRAIT_LAST_RESORT) == 0)
     end_failed(k, RN_REASON_FWD_DRAINING);
 }
 

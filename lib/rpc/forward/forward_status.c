@@ -74,6 +74,9 @@ static void rewrite(const struct fwd_call *k, struct rn_status *st, struct rn_se
   if (s.kind == RN_SETBACK_LOST) {
     st->has |= RN_HAS(ATTEMPTS) | (k->repeats || s.is_idempotent ? RN_HAS(IDEMPOTENT) : 0);
     st->attempts = (uint8_t)rn_most(s.attempts, rn_least(k->retry.attempts + 1U, UINT8_MAX));
+  } else if (s.kind == RN_SETBACK_UNMARKED &&
+             k->marking == MARKING_TRIED) { /* the trait was ours */
+    st->has = (st->has & ~RN_HAS(UNMARKED)) | RN_HAS(NO_ROOM);
   } else if (k->replay == REPLAY_NONE && k->response == RESPONSE_AWAITED &&
              (s.kind == RN_SETBACK_FULL || s.kind == RN_SETBACK_NO_ROOM ||
               s.kind == RN_SETBACK_DRAINING || s.kind == RN_SETBACK_UNSERVED)) {
@@ -83,7 +86,8 @@ static void rewrite(const struct fwd_call *k, struct rn_status *st, struct rn_se
   }
   if (!k->reading.bare_items)
     st->has &= ~RN_HAS(BARE_ITEMS);
-  st->has &= ~(RN_HAS_LOAD | RN_HAS(NO_PLACE) | (k->may_have_run ? RN_HAS(NOT_RUN) : 0));
+  st->has &= ~(RN_HAS_LOAD | RN_HAS(NO_PLACE) | RN_HAS(STILL_ADMITS) |
+               (k->may_have_run ? RN_HAS(NOT_RUN) : 0));
 }
 
 /* Reads the block at the front of p into part. RN_OK; RN_ERR_SHORT: more of it has to come;
@@ -186,7 +190,7 @@ static __attribute__((noinline)) bool is_retried(const struct passage *p) {
                                           .lacks = s.kind == RN_SETBACK_NO_METHOD,
                                           .text = text.data,
                                           .text_bytes = text.len };
-  const bool is_full = s.kind == RN_SETBACK_FULL;
+  const bool is_full = s.kind == RN_SETBACK_FULL || s.kind == RN_SETBACK_UNMARKED;
   const bool is_well =
       (is_full || s.kind == RN_SETBACK_NO_ROOM) && st.code != RPCNET_CODE_UNAVAILABLE;
   k->reading.refused = !rn_setback_may_have_run(s);
@@ -194,8 +198,13 @@ static __attribute__((noinline)) bool is_retried(const struct passage *p) {
                 is_full || s.kind == RN_SETBACK_LOST ? RN_FORWARD_TURNED_BACK : RN_FORWARD_ANSWERED,
                 is_well ? NULL : &reply))
     return true;
-  if (reply.lacks && k->place != PLACE_PLAIN && k->job.gone_ns != 0) /* the method was served */
+  if (s.kind == RN_SETBACK_UNMARKED && k->marking != MARKING_NONE) {
+    try_end(p->t, RN_FORWARD_TURNED_BACK);
+    end_failed(k, RN_REASON_APP_UNMARKED);
+  } else if (reply.lacks && k->place != PLACE_PLAIN &&
+             k->job.gone_ns != 0) { /* the method was served */
     end_failed(k, RN_REASON_FWD_NO_WORKER);
+  }
   return k->place == PLACE_ENDED;
 }
 

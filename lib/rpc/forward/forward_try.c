@@ -32,11 +32,12 @@ static void waits_no_longer(struct fwd_try *t) {
   t->waits = false;
 }
 
+/* RN_ERR_PROTO: the call needs a marked handler, and the worker could not promise one. */
 static int open_stream(struct fwd_try *t, struct rn_quic_conn *c) {
-  int err = rn_quic_stream_open(c, &t->s);
+  t->blocks = rn_quic_conn_has_blocks(c);
+  int err = marks_open(t, c) ? rn_quic_stream_open(c, &t->s) : RN_ERR_PROTO;
   if (err != RN_OK)
     return err;
-  t->blocks = rn_quic_conn_has_blocks(c);
   if (!t->blocks && !t->call->repeats) /* such a worker cannot prove that a call has not run */
     t->call->replay = REPLAY_NONE;
   rn_quic_stream_set_user(t->s, t);
@@ -45,6 +46,10 @@ static int open_stream(struct fwd_try *t, struct rn_quic_conn *c) {
   try_set_state(t, TRY_OPEN);
   t->begun_ns = forward_now(t->call->f);
   return RN_OK;
+}
+
+static bool is_left_out(const struct fwd_try *t, int err) {
+  return err == RN_ERR_PROTO && t->call->met_older;
 }
 
 /* Sends the kept request to a new try. */
@@ -62,9 +67,11 @@ static void opened(struct fwd_try *t, int err) {
     end_failed(k, RN_REASON_FWD_EXPIRED);
     return;
   }
-  k->f->stats.unreached += err != RN_OK;
+  k->f->stats.unreached += err != RN_OK && !is_left_out(t, err);
   if (err == RN_OK)
     catch_up(t);
+  else if (is_left_out(t, err))
+    try_failed(t, RN_SETBACK_UNMARKED, RN_FORWARD_TURNED_BACK, RN_REASON_FWD_NO_WORKER);
   else if (err == RN_ERR_LIMIT)
     try_failed(t, RN_SETBACK_OVERLOADED, RN_FORWARD_DROPPED, RN_REASON_FWD_OVERLOAD);
   else
@@ -168,6 +175,11 @@ int try_begin(struct fwd_call *k, struct fwd_try *t, const struct fwd_first *fir
     if (err == RN_OK) {
       call_arm(k);
       return RN_OK;
+    }
+    if (is_left_out(t, err)) {
+      try_end(t, RN_FORWARD_TURNED_BACK);
+      err = RN_ERR_NOENT;
+      continue;
     }
     f->stats.unreached++;
     err = err == RN_ERR_AGAIN ? RN_ERR_LIMIT : err; /* the connection allows no more streams */
@@ -306,15 +318,22 @@ static int begin_next(struct fwd_try *t, struct rn_setback s, enum rn_retry_verd
   const struct rn_forward *f = k->f;
   if (verdict == RN_RETRY_NO || (verdict == RN_RETRY_BUDGETED && !allowed(k)))
     return RN_ERR_NOENT;
+  only_full &= s.kind != RN_SETBACK_UNMARKED || verdict == RN_RETRY_WAIT;
   if (only_full)
     untry(k, t->worker);
   else if (verdict == RN_RETRY_ELSEWHERE && k->tried_count == RN_FORWARD_TRIES_MAX)
     untry(k, k->tried[0]); /* the balancer remembers what that one lacks */
   queue_make_job(k, NULL);
   k->job.was_unknown = s.kind == RN_SETBACK_NO_METHOD;
-  rn_dispatch_refused(f->dispatch, &k->job, f->ops->key_of(f->ctx, t->worker), only_full);
+  const uint64_t key = f->ops->key_of(f->ctx, t->worker);
+  if (s.kind == RN_SETBACK_LOST)
+    rn_dispatch_lost_by(&k->job, key);
+  if (s.kind != RN_SETBACK_UNMARKED || verdict != RN_RETRY_WAIT)
+    rn_dispatch_refused(f->dispatch, &k->job, key, only_full);
   const int err = try_begin(k, other_of(t), NULL);
-  return err != RN_OK && (verdict == RN_RETRY_WAIT || is_passing(s)) ? RN_ERR_AGAIN : err;
+  const bool waits = verdict == RN_RETRY_WAIT || is_passing(s);
+  return err != RN_OK && waits && !(k->met_older && k->marking == MARKING_REQUIRED) ? RN_ERR_AGAIN
+                                                                                    : err;
 }
 
 bool try_again(struct fwd_try *t, struct rn_setback s, enum rn_forward_outcome how,
@@ -323,12 +342,17 @@ bool try_again(struct fwd_try *t, struct rn_setback s, enum rn_forward_outcome h
   struct rn_forward *f = k->f;
   struct rn_retry retry = k->retry;
   const bool has_request = k->replay != REPLAY_NONE || (k->req.base == 0 && t->sent == 0);
-  const enum rn_retry_verdict verdict =
-      rn_retry_decide(&retry, s,
-                      (struct rn_retry_call){ .can_resend = has_request && !call_has_expired(k),
-                                              .is_idempotent = k->repeats,
-                                              .picks_worker = true });
-  const bool is_full = s.kind == RN_SETBACK_FULL;
+  const bool drops_trait = marks_failed(t, s);
+  const bool is_full = s.kind == RN_SETBACK_FULL || drops_trait;
+  /* A call that has not run yet goes back to its client, which drops the trait. */
+  const bool goes_back = s.kind == RN_SETBACK_UNMARKED && !drops_trait && retry.attempts == 0;
+  const struct rn_retry_call call = {
+    .can_resend = has_request && !call_has_expired(k) && !goes_back,
+    .is_idempotent = s.kind == RN_SETBACK_LOST ? try_may_repeat(t) : k->repeats,
+    .picks_worker = true
+  };
+  const enum rn_retry_verdict verdict = rn_retry_decide(
+      &retry, drops_trait ? (struct rn_setback){ .kind = RN_SETBACK_FULL } : s, call);
   int err = RN_OK;
   if (!try_is_live(other_of(t))) {
     err = begin_next(t, s, verdict, how == RN_FORWARD_TURNED_BACK);
@@ -386,8 +410,8 @@ void try_silent(struct fwd_try *t, bool may_fail) {
   struct fwd_call *k = t->call;
   const struct rn_forward *f = k->f;
   const struct rn_setback s = { .kind = (uint8_t)loss_of(t) };
-  const bool may_move =
-      s.kind == RN_SETBACK_UNSENT || (k->repeats && k->retry.attempts + 1u < RN_RETRY_ATTEMPTS);
+  const bool may_move = s.kind == RN_SETBACK_UNSENT ||
+                        (try_may_repeat(t) && k->retry.attempts + 1u < RN_RETRY_ATTEMPTS);
   const bool goes_back = k->kind == RN_HANDLER_UNARY && (may_fail || (may_move && k->resends));
   uint8_t head[HEAD_BYTES];
   if (!may_move && !goes_back)

@@ -198,7 +198,9 @@ bool rn_again_takes(struct rn_job *job, enum rn_setback_kind kind, enum rn_retry
   again->tried.seeks = kind == RN_SETBACK_NO_METHOD && rn_place_gone_ns(c, choice) == 0;
   if (verdict == RN_RETRY_ELSEWHERE && !has_hope(c, choice))
     return false;
-  if (code != RPCNET_CODE_RESOURCE_EXHAUSTED)
+  if (kind == RN_SETBACK_LOST)
+    rn_dispatch_lost_by(&again->waits, w->key);
+  if (code != RPCNET_CODE_RESOURCE_EXHAUSTED && kind != RN_SETBACK_UNMARKED)
     rn_place_tell(c, choice, kind == RN_SETBACK_NO_METHOD ? RN_BAL_UNKNOWN_METHOD : RN_BAL_ERROR);
   w->shown.calls -= was_full;
   w->shown.waits -= was_full && choice->dialled;

@@ -79,6 +79,7 @@ static void start_part(struct part *p, const struct rn_worker *w) {
     return;
   }
   call->job.until_ns = whole->job.until_ns;
+  call->job.is_named = whole->job.is_named;
   call->job.idempotent = whole->job.idempotent;
   call->job.early = whole->job.early;
   call->job.choice->is_part = true;

@@ -377,8 +377,8 @@ static bool is_timeout(int32_t code, const char *text, size_t len) {
 void rn_place_reported(struct rn_cluster_client *c, struct rn_choice *choice,
                        const struct rn_status *s) {
   choice->timed_out = is_timeout(s->code, s->text, s->text_bytes);
-  choice->own_error = s->code != RPCNET_CODE_OK && (s->has & RN_HAS(NOT_RUN)) == 0 &&
-                      !rn_code_counts_as_failure(s->code);
+  choice->own_error =
+      s->code != RPCNET_CODE_OK && (s->has & RN_HAS(NOT_RUN)) == 0 && !rn_code_blames_peer(s->code);
   if (choice->pool != NULL && (s->has & RN_HAS_LOAD) == RN_HAS_LOAD)
     rn_bal_reported(choice->pool->bal, &choice->ticket,
                     (struct rn_bal_report){ s->open_calls, s->latency_ns },
@@ -391,7 +391,7 @@ void rn_place_answered(struct rn_cluster_client *c, struct rn_choice *choice, bo
   choice->failed_item = failed;
   if (!choice->failed_item && !choice->good_item) {
     rn_bal_answered(choice->pool->bal, &choice->ticket, rn_cluster_client_now(c));
-    rn_place_tell(c, choice, RN_BAL_RESULT);
+    rn_place_tell(c, choice, RN_BAL_BEGUN);
   }
   choice->good_item |= !choice->failed_item;
 }
@@ -414,7 +414,7 @@ static enum rn_bal_outcome judge_end(struct rn_cluster_client *c, const struct r
     return RN_BAL_LATE;
   if (choice->failed_item && !choice->own_error)
     rn_place_tell(c, choice, RN_BAL_ERROR);
-  else if (choice->streaming && outcome == RN_BAL_GOOD && !choice->good_item)
+  else if (choice->streaming && outcome == RN_BAL_GOOD)
     rn_place_tell(c, choice, RN_BAL_RESULT);
   return outcome == RN_BAL_GIVEN_UP && !rn_job_is_sent(job) ? RN_BAL_CANCELLED : outcome;
 }

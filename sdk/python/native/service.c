@@ -180,6 +180,12 @@ static PyObject *app_stop(PyObject *object, PyObject *unused) {
   Py_RETURN_NONE;
 }
 
+static PyObject *app_drain(PyObject *object, PyObject *unused) {
+  (void)unused;
+  rpcnet_app_drain(((struct app *)object)->app);
+  Py_RETURN_NONE;
+}
+
 static PyObject *app_error(PyObject *object, PyObject *unused) {
   const char *text = rpcnet_app_error(((struct app *)object)->app);
   (void)unused;
@@ -194,6 +200,7 @@ static PyMethodDef app_methods[] = {
   RN_PY_BARE("fd", app_fd),
   RN_PY_BARE("process", app_process),
   RN_PY_BARE("stop", app_stop),
+  RN_PY_BARE("drain", app_drain),
   RN_PY_BARE("error", app_error),
   RN_PY_BARE("close", app_close),
   { 0 },
@@ -290,6 +297,15 @@ static PyObject *call_send_metadata(PyObject *object, PyObject *unused) {
   Py_RETURN_NONE;
 }
 
+static PyObject *call_occupy(PyObject *object, PyObject *slots) {
+  const unsigned long count = PyLong_AsUnsignedLong(slots);
+  if (PyErr_Occurred() != NULL)
+    return NULL;
+  if (handle_of(object) != NULL)
+    (void)rpcnet_call_occupy(handle_of(object), count < UINT32_MAX ? (uint32_t)count : UINT32_MAX);
+  Py_RETURN_NONE;
+}
+
 /* ---- Call: context ---- */
 
 /* Returns NULL with an exception if the call is finished. */
@@ -376,6 +392,7 @@ static PyMethodDef call_methods[] = {
   RN_PY_BARE("_end", call_end),
   RN_PY_ARGS("_add_metadata", call_add_metadata),
   RN_PY_BARE("_send_metadata", call_send_metadata),
+  { "_occupy", call_occupy, METH_O, NULL },
   RN_PY_BARE("_method", call_method),
   RN_PY_BARE("_caller", call_caller),
   RN_PY_BARE("_metadata", call_metadata),

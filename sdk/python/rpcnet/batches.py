@@ -2,7 +2,8 @@
 
     node --> Gatherer (event loop) --> _Batch (a thread or a task) --> a response for each call
 
-The node sees only single calls. The method has slots for the batches that run, and for one more, which fills meanwhile.
+The node sees only single calls. The method has slots for the batches that run, and a batch takes all of its own when it begins.
+So further calls wait in the node.
 """
 
 from __future__ import annotations
@@ -55,7 +56,7 @@ class Batching:
 
     @property
     def _slots(self) -> int:
-        return self.max_size * (self.concurrent_batches + 1)
+        return self.max_size * self.concurrent_batches
 
 
 class Batched(Served):
@@ -208,6 +209,8 @@ class Gatherer:
         """For a cancelled call of any method. Returns the task of its batch, once, if no caller waits for that any more."""
         if self._waiting.pop(call, None) is not None:
             call._drop()
+            for batch in self._running:  # the call had taken a slot just as the batch began
+                self._occupy(batch)
         for batch in self._running:
             if batch.task is not None and call in batch.calls and all(other.cancelled for other in batch.calls):
                 task, batch.task = batch.task, None
@@ -244,8 +247,14 @@ class Gatherer:
             calls = list(itertools.islice(self._waiting, self._batching.max_size))
             self._begin(_Batch(self._handler, {call: self._waiting.pop(call).data for call in calls}))
 
+    def _occupy(self, batch: _Batch) -> None:
+        """The last call is answered last."""
+        if len(batch.calls) < self._batching.max_size:
+            next(reversed(batch.calls))._occupy(1 + self._batching.max_size - len(batch.calls))
+
     def _begin(self, batch: _Batch) -> None:
         self._running.add(batch)
+        self._occupy(batch)
         if self._handler.is_async:
             batch.task = self._loop.create_task(batch.run_async())
             batch.task.add_done_callback(lambda _: self._end(batch), context=self._context)

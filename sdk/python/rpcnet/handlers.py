@@ -271,6 +271,9 @@ class Handler(Served):
         """The caller learns only the class of an unexpected exception: its text may hold secrets."""
         if os.getpid() != self.pid:
             end_child(error)
+        if isinstance(error, SystemExit):
+            log.error("%s: the handler has raised SystemExit, which ends the process", self.name, exc_info=error)
+            end_child(error)
         try:
             if self._explain(call, error):
                 return

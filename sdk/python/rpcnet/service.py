@@ -430,7 +430,7 @@ class Service:
 
         def on_signal() -> None:
             if self._attachment is not None:
-                self._attachment.app.stop()  # at once, so that no job begins before the loop has come to `close`
+                self._attachment.app.drain()  # at once, so that no job begins before the loop has come to `close`
             loop.call_soon_threadsafe(stopped.set)
 
         with signals.handled(numbers, on_signal):

@@ -211,7 +211,7 @@ impl App {
                     let _ = answer.send(());
                 }
                 // SAFETY: see fd().
-                Ok(Order::Drain) => unsafe { sys::rpcnet_app_stop(self.raw) },
+                Ok(Order::Drain) => unsafe { sys::rpcnet_app_drain(self.raw) },
                 Err(mpsc::TryRecvError::Empty) => return true,
                 Ok(Order::Close) | Err(mpsc::TryRecvError::Disconnected) => return false,
             }

@@ -55,7 +55,7 @@ extern "C" {
     pub fn rpcnet_app_remove(app: *mut App, name: *const c_char) -> c_int;
     pub fn rpcnet_app_fd(app: *mut App) -> c_int;
     pub fn rpcnet_app_process(app: *mut App, max: u32) -> c_int;
-    pub fn rpcnet_app_stop(app: *mut App);
+    pub fn rpcnet_app_drain(app: *mut App);
     pub fn rpcnet_app_close(app: *mut App);
     pub fn rpcnet_app_error(app: *const App) -> *const c_char;
 

@@ -58,8 +58,8 @@ static void start_lcore(struct lcores *d, const struct rn_lcore_shared *shared, 
 }
 
 struct lcores *lcores_start(const int *fds, int channel) {
-  static const struct rn_port_driver driver; /* the first lcore receives for all */
-  static const int32_t any_cpus[LCORES_MOST] = { -1, -1 };
+  static const struct rn_port_driver driver;
+  int32_t any_cpus[LCORES_MOST];
   struct lcores *d = rn_lcore_memory(sizeof(*d));
   uint8_t home[RN_STRIKE_HOME_BYTES];
   char why[256] = "";
@@ -88,6 +88,7 @@ struct lcores *lcores_start(const int *fds, int channel) {
     if (rn_module_list[i] == &rn_module_apps)
       d->maps = shared.modules[i];
   }
+  memset(any_cpus, -1, sizeof(any_cpus));
   must(rn_app_maps_start(d->maps, count, any_cpus, -1), "the maps of services");
   for (uint32_t i = 0; i < count; i++)
     start_lcore(d, &shared, i, fds[1]);
@@ -96,9 +97,23 @@ struct lcores *lcores_start(const int *fds, int channel) {
 
 /* ---- turns ---- */
 
+static uint32_t queue_of(const struct rn_dgram *d) {
+  const struct plan_host *host = machine_running->host;
+  return host->spreads ? (d->path.remote.ip[3] + d->path.remote.port) % host->lcores : 0;
+}
+
+/* The first lcore takes a burst from the link, and each has its part in the same round of turns. */
 static size_t receive(struct rn_lcore *lc) {
-  const struct rn_dgram *dgrams = NULL;
-  const size_t count = lc->idx == 0 ? machine_receive(machine_running, &dgrams) : 0;
+  static const struct rn_dgram *burst;
+  static size_t burst_count;
+  struct rn_dgram dgrams[MACHINE_BURST];
+  size_t count = 0;
+  if (lc->idx == 0)
+    burst_count = machine_receive(machine_running, &burst);
+  for (size_t i = 0; i < burst_count; i++) {
+    if (queue_of(&burst[i]) == lc->idx)
+      dgrams[count++] = burst[i];
+  }
   const size_t handed_over = lc->steer != NULL ? rn_steer_receive(lc->steer) : 0;
   rn_quic_caught_up(lc->quic);
   if (count > 0)

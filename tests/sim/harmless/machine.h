@@ -14,7 +14,7 @@
 #define MACHINE_MTU    1500u
 #define MACHINE_PORT   8080 /* of nodes */
 #define MACHINE_BURST  32u
-#define MACHINE_TIMERS 8u
+#define MACHINE_TIMERS 512u /* a process that crashes in a loop takes one each time */
 #define NEVER          UINT64_MAX
 
 struct machine {

@@ -19,6 +19,7 @@ enum plan_role { ROLE_DIRECTOR, ROLE_WORKER, ROLE_GATEWAY, ROLE_CLIENT };
 struct plan_host {
   enum plan_role role;
   uint32_t lcores;
+  bool spreads; /* its card spreads flows over the lcores; else the first gets all */
   uint32_t slots, slowness_pct;   /* of a worker's service */
   int server;                     /* of a gateway: a worker's host, or PLAN_DIRECTORS */
   uint32_t delay_us, bytes_per_s; /* of its link, in each direction */

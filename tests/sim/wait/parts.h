@@ -58,6 +58,7 @@ struct world {
   struct rn_list calls;
   uint32_t placed, streams;
   double slower; /* of the present phase */
+  uint64_t stall_ns;
 };
 extern struct world world;
 

@@ -66,7 +66,7 @@ static void run_hidden(struct worker *w) {
     w->running++;
     if (s->call != NULL)
       call_runs(s->call);
-    after((uint64_t)((double)s->work_ns * (1 + world.slower)), &s->finishes);
+    after((uint64_t)((double)s->work_ns * (1 + world.slower)) + world.stall_ns, &s->finishes);
   }
 }
 

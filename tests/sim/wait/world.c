@@ -224,7 +224,8 @@ static double job_size(void) {
                            [JOBS_UNIFORM] = 0.5 + u,
                            [JOBS_EXPONENTIAL] = -log(1 - u),
                            [JOBS_TENTH_LONG] = u < 0.1 ? 5.5 : 0.5,
-                           [JOBS_FEW_LONG] = (1 + 4 * (u < 0.2) + 20 * (u < 0.05)) / 2.8 };
+                           [JOBS_FEW_LONG] = (1 + 4 * (u < 0.2) + 20 * (u < 0.05)) / 2.8,
+                           [JOBS_THIRD_LONG] = (u < 1.0 / 3 ? 12 : 1) * 3.0 / 14 };
   return sizes[world.plan.jobs];
 }
 
@@ -288,6 +289,7 @@ static void begin_phase(void) {
   const struct phase *p = &world.plan.phases[run.phase];
   run.arrival_ns = now();
   world.slower = p->slower;
+  world.stall_ns = p->stall_ns;
   if (p->load > 0)
     plan_arrival();
   for (uint32_t i = 0; i < p->batch; i++)

@@ -37,6 +37,7 @@ enum jobs {
   JOBS_EXPONENTIAL,
   JOBS_TENTH_LONG, /* a tenth take eleven times as long as the others */
   JOBS_FEW_LONG,   /* 15 % take 5 times as long as most, and 5 % take 25 times as long */
+  JOBS_THIRD_LONG, /* a third take twelve times as long as the others */
 };
 
 struct phase {
@@ -46,6 +47,7 @@ struct phase {
   uint64_t
       batch_deadline_ns; /* not 0: the batch has this deadline, and its outcome does not count */
   double slower;         /* jobs that begin in it take this many times longer, in addition */
+  uint64_t stall_ns;     /* and this much longer */
 };
 
 struct plan {

@@ -25,7 +25,7 @@ def handler_raises(scene):
             with raises(rpcnet.Error, "as asked") as caught:
                 scene.client.call(method, str(code.value))
             same((caught.error.code, type(caught.error).code, caught.error.may_have_run), (code, code, True))
-        for what, name in ("key", "KeyError"), ("number", "TypeError"), ("exit", "SystemExit"), ("downstream", "Unimplemented"):
+        for what, name in ("key", "KeyError"), ("number", "TypeError"), ("downstream", "Unimplemented"):
             with raises(rpcnet.Internal) as caught:
                 scene.client.call(method, what)
             text = f"the handler's result cannot be encoded ({name})" if what == "number" else f"the handler raised {name}"

@@ -101,8 +101,19 @@ TEST_WITH(a_held_batch_probes_seldom_delays_no_other_caller_and_resumes_quickly,
   assert_in_range(now_ms() - begun_ms, 0, 1500);
 }
 
+static void redeploy(struct fix *f, bool marks) {
+  const uint16_t port = server_port(f->server);
+  server_stop(f->server);
+  f->server = server_start(&(struct server_options){ .own = f->pki, .port = port, .marks = marks });
+  server_tickets(f->server, 1000);
+}
+
 TEST_WITH(a_lost_request_is_sent_again_only_with_a_mark, start, stop) {
   struct fix *f = *state;
+  server_set_back(f->server, &lost_marked, 1);
+  expect(run(f, false, 1, WAIT_MS), RPCNET_ANSWER_LOST, 1, "not marked");
+  assert_int_equal(server_runs(f->server), 0);
+  redeploy(f, true);
   expect_both(f, &lost, 1, false, 0);
   expect_both(f, &lost_marked, 1, true, 1);
   expect_both(f, &server_breaks_off, 1, true, 1);
@@ -112,24 +123,19 @@ TEST_WITH(a_lost_request_is_sent_again_only_with_a_mark, start, stop) {
 }
 
 TEST_WITH(the_attempts_of_all_hops_count, start, stop) {
+  redeploy(*state, true);
   expect_both(*state, &lost_marked, 3, false, 2);
   expect_both(*state, &lost_thrice, 1, false, 0);
 }
 
-static void redeploy(struct fix *f, bool marks) {
-  const uint16_t port = server_port(f->server);
-  server_stop(f->server);
-  f->server = server_start(&(struct server_options){ .own = f->pki, .port = port, .marks = marks });
-}
-
 static const struct rn_status *worker_lost(void) {
   static struct rn_status st;
-  st = rn_reason_status(RN_REASON_FWD_BROKEN, RN_HAS(ATTEMPTS));
+  st = rn_reason_status(RN_REASON_FWD_BROKEN, RN_HAS(ATTEMPTS) | RN_HAS(OLDER_PEER));
   st.attempts = 1;
   return &st;
 }
 
-TEST_WITH(a_call_whose_worker_is_lost_follows_the_present_mark_of_its_service, start, stop) {
+TEST_WITH(a_call_whose_older_worker_is_lost_follows_the_present_mark_of_its_service, start, stop) {
   struct fix *f = *state;
   const struct rpcnet_client_options o = { RPCNET_SIZE(o), .calls = 1 };
   rpcnet_client_close(f->cl);

@@ -17,6 +17,7 @@ struct heard {
   struct rn_rpc_client_call *call;
   int done;
   uint32_t code, flags, granted;
+  bool is_idempotent;
 };
 
 static struct rn_quic_conn *dial_from(uint16_t port) {
@@ -50,6 +51,7 @@ static void hear_end(void *user, struct rn_rpc_client_call *c, const struct rn_r
   h->done++;
   h->code = r->status != NULL ? r->status->code : r->err != RN_OK;
   h->flags = r->status != NULL ? r->status->has & TURNED_BACK : 0;
+  h->is_idempotent = r->status != NULL && (r->status->has & RN_HAS(IDEMPOTENT)) != 0;
 }
 
 static void hear_grant(void *user, struct rn_rpc_client_call *c, const uint8_t *data, size_t len) {
@@ -198,7 +200,7 @@ TEST_WITH(an_idempotent_call_goes_back_when_its_application_dies, begin_with_one
   serve_method(0, 9, RN_ATTACH_UNARY, "app.again", true, RN_OK);
   const struct heard *h = job(dispatcher, "app.again", 5);
   close_app(0);
-  assert_true(h->done == 1 && h->flags == RN_HAS(NO_PLACE));
+  assert_true(h->done == 1 && h->code == RPCNET_CODE_UNAVAILABLE && h->is_idempotent);
 }
 
 static void on_mark(void *out, struct rn_rpc_client_call *call, const struct rn_rpc_result *r) {

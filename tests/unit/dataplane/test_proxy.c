@@ -291,6 +291,8 @@ static uint32_t failures_of(uint32_t calls, const char *method, const char *para
     struct outcome o = { 0 };
     call(&o, method, params, strlen(params));
     run_ms(25);
+    if (i == 0 && o.done == 0) /* it also learns that the method lacks the idempotent mark */
+      run_ms(25);
     failed += count_good(&o, 1) == 0;
   }
   return failed;
@@ -437,6 +439,14 @@ static void begin_jobs(struct outcome *o, uint32_t count, uint64_t each_ms) {
   run_ms(20);
 }
 
+/* The first calls of a method take one more round trip. */
+static void learn_mark(void) {
+  struct outcome o = { 0 };
+  begin_jobs(&o, 1, 1);
+  run_ms(30);
+  assert_int_equal(count_good(&o, 1), 1);
+}
+
 static void short_jobs_pass_long_ones_until_the_queue_is_full(void **state) {
   struct outcome slow[2] = { 0 }, quick[10] = { 0 };
   (void)state;
@@ -514,6 +524,7 @@ static void a_call_that_leaves_the_queue_is_no_failure_of_its_busy_worker(void *
 static void queued_calls_outlast_the_last_worker_by_the_grace(void **state) {
   struct outcome o[4] = { 0 };
   (void)state;
+  learn_mark();
   begin_jobs(o, 4, 100);
   workers_are(0, 0);
   const struct rn_msg drains = { .type = RN_MSG_WORKER_AWAY, .tail_bytes = sizeof(struct rn_tags) };
@@ -531,6 +542,7 @@ static void suspects_get_new_calls_but_none_that_can_wait_for_a_better_worker(vo
   (void)state;
   worker_flags = RN_BAL_EJECTED;
   workers_are(0, 3);
+  learn_mark();
   begin_jobs(o, 4, 50);
   run_ms(200);
   assert_int_equal(o[0].done + o[1].done + o[2].done, 3);

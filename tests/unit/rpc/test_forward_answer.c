@@ -21,7 +21,7 @@ static bool on_replied(void *ctx, uint32_t worker, const struct rn_forward_reply
   (void)ctx, (void)worker;
   const size_t at = strlen(told);
   if (r->code == RPCNET_CODE_OK)
-    snprintf(told + at, sizeof(told) - at, "result;");
+    snprintf(told + at, sizeof(told) - at, r->goes_on ? "begun;" : "result;");
   else
     snprintf(told + at, sizeof(told) - at, "error %.*s;", (int)r->text_bytes, r->text);
   return false;
@@ -62,12 +62,12 @@ TEST(a_unary_answer) {
 
 TEST(a_stream_fails_only_by_its_last_item) {
   STREAM(END, "result;");
-  STREAM(ITEM ITEM END, "result;");
-  STREAM(SIMILAR END, "result;");
-  STREAM(FAILED ITEM END, "result;");
-  STREAM("\x20\0\0\0" FAILED END END, "result;");
+  STREAM(ITEM ITEM END, "begun;result;");
+  STREAM(SIMILAR END, "begun;result;");
+  STREAM(FAILED ITEM END, "begun;result;");
+  STREAM("\x20\0\0\0" FAILED END END, "begun;result;");
   STREAM(FAILED END, "error ;");
   STREAM(FAILED, "error ;");
   STREAM(FAILED END ITEM, "error ;");
-  STREAM(ITEM FAILED END, "result;error ;");
+  STREAM(ITEM FAILED END, "begun;error ;");
 }

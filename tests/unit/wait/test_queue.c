@@ -223,3 +223,39 @@ TEST(a_job_above_the_deadline_is_not_planned_for) {
   times.slow_ns = 60000 * MS;
   assert_int_equal(rn_overload_prospect(&times, waiters, rn_wheel_now(&wheel)), RN_FITS_LONG);
 }
+
+static void silent_ones_come(const char *clients) {
+  const uint32_t first = made;
+  come(clients, 0, 0);
+  for (uint32_t i = first; i < made; i++)
+    waiters[i].is_silent = true;
+}
+
+TEST(while_callers_hang_up_a_new_call_goes_before_a_stale_one) {
+  begin(100);
+  silent_ones_come("a");
+  pass(100 * MS);
+  silent_ones_come("b");
+  pass(900 * MS);
+  silent_ones_come("c");
+  assert_ptr_equal(rn_queue_choose(&q, &times), &waiters[0]);
+  rn_queue_leave(&waiters[0]);
+  assert_true(
+      rn_overload_given_up(&times, &waiters[0], rn_wheel_now(&wheel), rn_wheel_now(&wheel)));
+  are_served_as("2");
+  pass(500 * MS); /* b has more patience than a */
+  silent_ones_come("d");
+  are_served_as("3");
+  silent_ones_come("e");
+  are_served_as("14");
+}
+
+TEST(a_caller_with_a_timer_hears_before_its_deadline_that_it_has_only_waited) {
+  begin(100);
+  come("ab", 0, 1000 * MS);
+  waiters[0].has_timer = true;
+  for (uint32_t ms = 0; ms < 997; ms++)
+    pass(MS);
+  assert_int_equal(verdicts[0], RN_EXPIRED);
+  assert_int_equal(verdicts[1], RN_WAITS);
+}

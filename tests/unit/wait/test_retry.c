@@ -59,7 +59,9 @@ static struct rn_setback call_through(uint32_t hops, uint32_t keepers, uint8_t a
   while (hops > 0 &&
          rn_retry_decide(&r, call_through(hops - 1, keepers >> 1, r.attempts, crashes), call) != NO)
     continue;
-  return (struct rn_setback){ RN_SETBACK_LOST, hops > 0 ? r.attempts : 0, true };
+  return (struct rn_setback){ .kind = RN_SETBACK_LOST,
+                              .attempts = hops > 0 ? r.attempts : 0,
+                              .is_idempotent = true };
 }
 
 TEST(a_call_runs_three_times_whichever_hops_keep_it) {

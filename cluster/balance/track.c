@@ -1,0 +1,75 @@
+/* cluster/balance/track.c */
+#include "cluster/balance/track.h"
+
+#define EJECT_MAX_NS UINT64_C(30000000000)
+/* A probe fails when its errors in a row are less likely than this for a peer that is well. */
+#define BY_CHANCE_LEAST 0.05
+/* After this many errors of probes that were all as likely as the others' errors, it is back. */
+#define PROBE_ERRORS_MAX  32U
+#define PAUSE_FROM_ERRORS 3U
+#define PAUSE_FIRST_NS    UINT64_C(250000000)
+#define PAUSE_DOUBLINGS   5U
+
+struct rn_outlier_config rn_track_config(struct rn_outlier_config cfg) {
+  if (cfg.eject_max_ns > EJECT_MAX_NS && cfg.eject_ns <= EJECT_MAX_NS)
+    cfg.eject_max_ns = EJECT_MAX_NS;
+  return cfg;
+}
+
+/* A stream that fails takes its result back, so results can fall. */
+static struct rn_answers others_of(const struct rn_track *t, struct rn_answers all) {
+  const uint64_t not_theirs = t->all_then.results + t->answers.results;
+  return (struct rn_answers){ all.results > not_theirs ? all.results - not_theirs : 0,
+                              all.errors - t->all_then.errors - t->answers.errors };
+}
+
+void rn_track_renew(struct rn_track *t, struct rn_answers all) {
+  t->answers = (struct rn_answers){ 0, 0 };
+  t->all_then = all;
+  t->by_chance = 1;
+  t->probe_errors = 0;
+  t->suspect = false;
+}
+
+bool rn_track_count(struct rn_track *t, struct rn_answers *all, struct rn_answers more) {
+  all->results += more.results;
+  all->errors += more.errors;
+  t->answers.results += more.results;
+  t->answers.errors += more.errors;
+  if (rn_answers_count(t->answers) < RN_ERRORS_ANSWERS_MAX)
+    return false;
+  const struct rn_answers others = others_of(t, *all);
+  t->answers = (struct rn_answers){ t->answers.results / 2, t->answers.errors / 2 };
+  t->all_then = (struct rn_answers){ all->results - t->answers.results - others.results / 2,
+                                     all->errors - t->answers.errors - others.errors / 2 };
+  return true;
+}
+
+enum rn_errors_verdict rn_track_judge(struct rn_track *t, struct rn_answers all, bool error) {
+  const enum rn_errors_verdict verdict =
+      rn_errors_judge(t->answers, others_of(t, all), all.errors + !error);
+  t->suspect = verdict >= RN_ERRORS_SUSPECT;
+  return verdict;
+}
+
+enum rn_track_change rn_track_probed(struct rn_track *t, struct rn_answers all,
+                                     const struct rn_outlier_config *cfg, bool error,
+                                     uint64_t now_ns) {
+  t->by_chance = error ? t->by_chance * rn_answers_error_rate(others_of(t, all)) : 1;
+  if (t->by_chance < BY_CHANCE_LEAST)
+    return RN_TRACK_EJECT;
+  if (error ? ++t->probe_errors == PROBE_ERRORS_MAX : t->outlier.probed + 1U >= cfg->probes)
+    return RN_TRACK_READMIT;
+  if (error)
+    rn_outlier_probe_lost(&t->outlier);
+  else
+    (void)rn_outlier_result(&t->outlier, cfg, true, true, true, now_ns);
+  return RN_TRACK_SAME;
+}
+
+uint64_t rn_track_paused_until_ns(const struct rn_track *t) {
+  if (!t->suspect || t->errors_in_row < PAUSE_FROM_ERRORS)
+    return 0;
+  const uint32_t beyond = t->errors_in_row - PAUSE_FROM_ERRORS;
+  return t->picked_ns + (PAUSE_FIRST_NS << (beyond < PAUSE_DOUBLINGS ? beyond : PAUSE_DOUBLINGS));
+}

@@ -1,0 +1,53 @@
+/* cluster/balance/track.h: one peer's track record in one method, beside that of its peers. A peer
+ * is a worker of a route, or a thread of a node's services.
+ *
+ * The owner keeps the sums of all peers, `all`. errors.h compares the counts, and outlier.h has the
+ * states of an ejection. */
+#pragma once
+#include "cluster/balance/errors.h"
+#include "cluster/balance/outlier.h"
+
+/* A probe without a deadline may hang for ever. After this time, the next probe may begin. */
+#define RN_TRACK_PROBE_NS UINT64_C(30000000000)
+
+struct rn_track {
+  /* Since the comparison began: the peer's own counts, and what `all` was then. */
+  struct rn_answers answers, all_then;
+  uint64_t picked_ns; /* when it last got a call. The owner sets it */
+  struct rn_outlier outlier;
+  double by_chance; /* PROBING: how likely the last errors in a row are for a peer that is well */
+  uint8_t probe_errors;
+  uint8_t errors_in_row; /* saturates */
+  bool suspect;
+};
+
+enum rn_track_change { RN_TRACK_SAME, RN_TRACK_EJECT, RN_TRACK_READMIT };
+
+/* The settings for one method: its ejections stay short, because a probe costs only one call. */
+struct rn_outlier_config rn_track_config(struct rn_outlier_config cfg);
+
+/* Begins a new comparison. */
+void rn_track_renew(struct rn_track *t, struct rn_answers all);
+/* Adds to the peer's counts, and to *all. Returns whether the counts were halved, to let old
+ * answers fade. */
+bool rn_track_count(struct rn_track *t, struct rn_answers *all, struct rn_answers more);
+/* Continues or ends the errors in a row. */
+static inline void rn_track_row(struct rn_track *t, bool error) {
+  t->errors_in_row = error ? (uint8_t)(t->errors_in_row + (t->errors_in_row < UINT8_MAX)) : 0;
+}
+
+/* After an answer of a peer that is not ejected. Sets t->suspect. */
+enum rn_errors_verdict rn_track_judge(struct rn_track *t, struct rn_answers all, bool error);
+/* After the answer to a probe. The owner carries out the change. */
+enum rn_track_change rn_track_probed(struct rn_track *t, struct rn_answers all,
+                                     const struct rn_outlier_config *cfg, bool error,
+                                     uint64_t now_ns);
+/* Half of the peers stay, so that they are not overloaded. But a peer that gives no result at all
+ * takes no load from the others. out: how many of `peers` are ejected already. */
+static inline bool rn_track_may_eject(const struct rn_track *t, uint32_t out, uint32_t peers) {
+  return t->answers.results == 0 || 2 * (out + 1) <= peers;
+}
+
+/* A peer that fails at once is always free, and would get all calls. So a suspect gets its next
+ * call only at this time, after a pause that doubles with each error in a row. 0: at once. */
+uint64_t rn_track_paused_until_ns(const struct rn_track *t);

@@ -1,0 +1,96 @@
+/* dataplane/serve/apps_drain.c: what attachments get while they or their node drain. The rule for
+ * both is that of wait/last_resort.h. */
+#include "dataplane/serve/apps_priv.h"
+#include "rpc/drain.h"
+
+static struct rn_running_call timing_of(const struct app_call *c) {
+  return (struct rn_running_call){ c->entry.w.since_ns, c->entry.w.deadline_ns, c->is_stream,
+                                   c->entry.w.is_silent };
+}
+
+static void add_calls_of(const struct attached *app, struct rn_horizon *h) {
+  for (const struct rn_list *n = app->calls.next; n != &app->calls; n = n->next) {
+    const struct app_call *c = RN_LIST_ENTRY(n, struct app_call, node);
+    if (c->rpc != NULL)
+      rn_horizon_add(h, timing_of(c));
+  }
+}
+
+/* ---- the node ---- */
+
+static void add_calls(void *ctx, struct rn_horizon *h) {
+  const struct apps *a = ctx;
+  for (uint64_t left = a->used; left != 0; left &= left - 1)
+    add_calls_of(&a->apps[__builtin_ctzll(left)], h);
+}
+
+/* The call after a grant would be refused, so its slot would idle until the grant expires. */
+void apps_drain_node(struct apps *a) {
+  a->is_draining = true;
+  for (uint32_t i = 0; i < a->calls->fresh; i++) {
+    struct app_call *c = rn_slab_at(a->calls, i);
+    const bool waits = c->entry.state == RN_ENTRY_WAITING || c->entry.state == RN_ENTRY_GRANTED;
+    if (waits && apps_can_go_elsewhere(c))
+      apps_queue_refuse(a, c, RN_REASON_DRAINING);
+  }
+}
+
+/* ---- an attachment ---- */
+
+static void look(struct apps *a, struct attached *app) {
+  const struct rn_horizon_cells cells = { &a->horizons->of[app->idx], sizeof(*a->horizons),
+                                          a->env->topo->lcore_count, a->env->lcore_idx };
+  struct rn_horizon own = { 0 };
+  add_calls_of(app, &own);
+  rn_last_resort_look(&app->last_resort, own, cells, apps_now(a));
+  rn_admission_open(&a->admission, app->idx, app->last_resort.is_open && !app->is_stalled);
+  if (app->last_resort.is_open && !rn_timer_is_set(&a->look))
+    rn_wheel_set(a->wheel, &a->look, apps_now(a) + RN_DRAIN_LOOK_NS);
+}
+
+static void on_look(struct rn_timer *t) {
+  struct apps *a = RN_LIST_ENTRY(t, struct apps, look);
+  for (uint64_t left = a->used; left != 0; left &= left - 1) {
+    struct attached *app = &a->apps[__builtin_ctzll(left)];
+    if (app->state == APP_OPEN && app->last_resort.is_open)
+      look(a, app);
+  }
+}
+
+void apps_drain_attached(struct apps *a, struct attached *app, uint64_t left_ns) {
+  apps_leave_attached(a, app);
+  (void)rn_last_resort_begin(&app->last_resort, left_ns, apps_now(a));
+  app->last_resort.is_open &= left_ns != 0;
+  if (app->state == APP_OPEN)
+    look(a, app);
+}
+
+/* A dispatcher may have another worker, and a client with a standby has another node. */
+uint64_t apps_drain_last_resorts(void *ctx, const struct rn_entry *e) {
+  const struct apps *a = ctx;
+  const struct app_call *c = RN_LIST_ENTRY(e, struct app_call, entry);
+  struct rn_context x;
+  uint64_t admitting = 0;
+  if (e->is_claim || e->no_queue)
+    return 0;
+  rn_call_context(c->rpc, &x);
+  for (uint64_t left = (x.has & RN_HAS(STANDBY)) == 0 ? e->desk->leavers : 0; left != 0;
+       left &= left - 1) {
+    const struct attached *app = &a->apps[__builtin_ctzll(left)];
+    if (apps_mark_fits(app, c) &&
+        rn_last_resort_admits(&app->last_resort, timing_of(c), (x.traits & RN_TRAIT_CHILD) != 0,
+                              apps_now(a)))
+      admitting |= app_bit(app);
+  }
+  return admitting;
+}
+
+void apps_drain_reset(struct apps *a, const struct attached *app) {
+  atomic_store(&a->horizons[a->env->lcore_idx].of[app->idx].at_ns, 0);
+}
+
+void apps_drain_init(struct apps *a, struct apps_horizons *horizons) {
+  a->horizons = horizons;
+  rn_timer_init(&a->look, on_look);
+  rn_rpc_server_add_holder(a->env->rpc, (struct rn_drain_holder){ add_calls, a });
+}

@@ -1,0 +1,177 @@
+/* dataplane/serve/apps_outliers.c: keeps calls from an attachment that fails a method far more
+ * often than the others, by the rule that directors have for workers (cluster/balance/track.h). */
+#include "dataplane/serve/apps_priv.h"
+
+#define KEPT_NS UINT64_C(300000000000) /* a method is forgotten after this long without an error */
+
+static uint64_t bit_of(uint32_t idx) { return UINT64_C(1) << idx; }
+
+/* Ends the ejections that are over, and tells the admission which attachments to leave out. */
+static void survey(struct app_trouble *t) {
+  struct app_method *m = t->method;
+  const uint64_t now_ns = apps_now(m->apps), before = m->desk.barred;
+  uint64_t wake_ns = t->error_ns + KEPT_NS;
+  m->desk.barred = 0;
+  for (uint64_t left = m->desk.runners; left != 0; left &= left - 1) {
+    const uint32_t idx = (uint32_t)__builtin_ctzll(left);
+    struct rn_outlier *o = &t->of[idx].outlier;
+    (void)rn_outlier_due(o, now_ns);
+    if (o->probe_out && now_ns >= o->until_ns)
+      rn_outlier_probe_lost(o);
+    const uint64_t until_ns =
+        rn_outlier_lets_in(o) ? rn_track_paused_until_ns(&t->of[idx]) : o->until_ns;
+    if (until_ns > now_ns) {
+      m->desk.barred |= bit_of(idx);
+      wake_ns = until_ns < wake_ns ? until_ns : wake_ns;
+    }
+  }
+  m->apps->admission.places.is_due |= m->desk.barred != before;
+  rn_wheel_set(m->apps->wheel, &t->timer, wake_ns);
+}
+
+void apps_outliers_forget(struct app_method *m) {
+  if (m->trouble == NULL)
+    return;
+  rn_wheel_cancel(m->apps->wheel, &m->trouble->timer);
+  m->trouble->method = NULL;
+  m->trouble = NULL;
+  m->desk.barred = 0;
+  m->apps->admission.places.is_due = true;
+}
+
+static void on_timer(struct rn_timer *timer) {
+  struct app_trouble *t = RN_LIST_ENTRY(timer, struct app_trouble, timer);
+  if (apps_now(t->method->apps) >= t->error_ns + KEPT_NS)
+    apps_outliers_forget(t->method);
+  else
+    survey(t);
+}
+
+/* Takes the place of the method whose last error is oldest, unless that leaves an attachment out.
+ */
+static void begin_trouble(struct apps *a, struct app_method *m) {
+  struct app_trouble *t = NULL;
+  for (struct app_trouble *at = a->troubles; at < a->troubles + APPS_TROUBLES; at++) {
+    if (at->method == NULL) {
+      t = at;
+      break;
+    }
+    if (at->method->desk.barred == 0 && (t == NULL || at->error_ns < t->error_ns))
+      t = at;
+  }
+  if (t == NULL)
+    return;
+  if (t->method != NULL)
+    apps_outliers_forget(t->method);
+  *t = (struct app_trouble){ .method = m };
+  rn_timer_init(&t->timer, on_timer);
+  m->trouble = t;
+}
+
+void apps_outliers_renew(struct app_method *m, uint32_t idx) {
+  m->trouble->of[idx] = (struct rn_track){ .all_then = m->trouble->all };
+}
+
+static bool may_eject(const struct app_trouble *t, const struct rn_track *track) {
+  const uint64_t runners = t->method->desk.runners;
+  uint32_t out = 0;
+  for (uint64_t left = runners; left != 0; left &= left - 1)
+    out += t->of[__builtin_ctzll(left)].outlier.state != RN_OUTLIER_IN;
+  return rn_track_may_eject(track, out, (uint32_t)__builtin_popcountll(runners));
+}
+
+static enum rn_track_change change_of(const struct app_trouble *t, struct rn_track *track,
+                                      const struct rn_outlier_config *cfg,
+                                      const struct rn_outcome *o) {
+  const bool failed = o->kind != 0;
+  if (track->outlier.state == RN_OUTLIER_PROBING && o->was_probe)
+    return rn_track_probed(track, t->all, cfg, failed, o->end_ns);
+  if (track->outlier.state != RN_OUTLIER_IN)
+    return RN_TRACK_SAME;
+  const enum rn_errors_verdict verdict = rn_track_judge(track, t->all, failed);
+  if (verdict == RN_ERRORS_ALIKE)
+    rn_track_renew(track, t->all);
+  return verdict == RN_ERRORS_OUTLIER && failed && may_eject(t, track) ? RN_TRACK_EJECT
+                                                                       : RN_TRACK_SAME;
+}
+
+/* o->kind says whether the call has failed, and o->scope is its attachment's place. */
+static void count(struct apps *a, struct app_method *m, const struct rn_outcome *o) {
+  const struct rn_outlier_config cfg = rn_track_config(rn_outlier_defaults());
+  const bool failed = o->kind != 0;
+  if (failed && m->trouble == NULL)
+    begin_trouble(a, m);
+  struct app_trouble *t = m->trouble;
+  if (t == NULL)
+    return;
+  struct rn_track *track = &t->of[o->scope];
+  t->error_ns = failed ? apps_now(a) : t->error_ns;
+  track->picked_ns = o->begin_ns > track->picked_ns ? o->begin_ns : track->picked_ns;
+  (void)rn_outlier_due(&track->outlier, o->end_ns);
+  rn_track_row(track, failed);
+  (void)rn_track_count(track, &t->all, (struct rn_answers){ !failed, failed });
+  const enum rn_track_change change = change_of(t, track, &cfg, o);
+  if (change == RN_TRACK_EJECT)
+    rn_outlier_eject(&track->outlier, &cfg, o->end_ns);
+  else if (change == RN_TRACK_READMIT)
+    rn_outlier_readmit(&track->outlier, o->end_ns);
+  if (change != RN_TRACK_SAME)
+    rn_track_renew(track, t->all);
+  a->stats.ejected += change == RN_TRACK_EJECT;
+  if (failed || m->desk.barred != 0)
+    survey(t);
+}
+
+static uint64_t key_of(const struct app_method *m) {
+  return (uint64_t)m->desk.method << 1U | (m->handler.kind == RN_HANDLER_STREAMING);
+}
+
+void apps_outliers_hear(struct apps *a) {
+  for (struct rn_outcome o; rn_outcomes_next(&a->outcomes, &o);) {
+    if (a->apps[o.scope].generation != o.peer)
+      continue;
+    for (struct rn_list *n = a->methods.next; n != &a->methods; n = n->next) {
+      struct app_method *m = RN_LIST_ENTRY(n, struct app_method, node);
+      if (key_of(m) == o.method && (m->desk.runners & bit_of(o.scope)) != 0)
+        count(a, m, &o);
+    }
+  }
+}
+
+void apps_outliers_given(struct app_call *c) {
+  struct app_trouble *t = c->method->trouble;
+  struct rn_track *track = &t->of[c->app->idx];
+  track->picked_ns = c->entry.placed_ns;
+  c->is_probe = rn_outlier_probe(&track->outlier);
+  if (c->is_probe)
+    track->outlier.until_ns = track->picked_ns + RN_TRACK_PROBE_NS;
+  if (c->is_probe || track->suspect)
+    survey(t);
+}
+
+void apps_outliers_ended(struct apps *a, struct app_call *c, bool failed) {
+  const uint64_t runners = c->method->desk.runners;
+  const struct rn_outcome o = { .method = key_of(c->method),
+                                .peer = c->app->generation,
+                                .begin_ns = c->entry.placed_ns,
+                                .end_ns = apps_now(a),
+                                .scope = (uint16_t)c->app->idx,
+                                .kind = failed,
+                                .was_probe = c->is_probe };
+  if ((!failed && c->method->trouble == NULL) || (runners & (runners - 1)) == 0 ||
+      (runners & app_bit(c->app)) == 0) /* it has no peers */
+    return;
+  c->is_probe = false;
+  apps_outliers_hear(a);
+  count(a, c->method, &o);
+  rn_outcomes_tell(&a->outcomes, o);
+}
+
+void apps_outliers_probe_lost(struct app_call *c) {
+  struct app_trouble *t = c->method->trouble;
+  c->is_probe = false;
+  if (t == NULL)
+    return;
+  rn_outlier_probe_lost(&t->of[c->app->idx].outlier);
+  survey(t);
+}

@@ -1,0 +1,29 @@
+/* lib/rpc/drain.h: a draining server admits the calls with RN_TRAIT_LAST_RESORT that
+ * wait/last_resort.h allows. */
+#pragma once
+#include <stdint.h>
+
+#include "util/wheel.h"
+#include "wait/last_resort.h"
+
+#define RN_DRAIN_HOLDERS 2U
+
+struct rn_rpc_server;
+
+/* A module with calls that take time. It adds each of them to *h. */
+struct rn_drain_holder {
+  void (*add_calls)(void *ctx, struct rn_horizon *h);
+  void *ctx;
+};
+
+/* A part of the server. */
+struct rn_drain_state {
+  struct rn_drain_holder holders[RN_DRAIN_HOLDERS];
+  uint32_t holder_count;
+  struct rn_last_resort rule;
+  struct rn_timer look;
+};
+
+void rn_rpc_server_add_holder(struct rn_rpc_server *v, struct rn_drain_holder holder);
+/* Follows rn_rpc_server_drain. The drain ends after left_ns at the latest; 0 admits no call. */
+void rn_rpc_server_drain_within(struct rn_rpc_server *v, uint64_t left_ns);

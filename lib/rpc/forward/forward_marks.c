@@ -1,0 +1,67 @@
+/* lib/rpc/forward/forward_marks.c: lets a try carry "may repeat" from its start (wait/marks.h). */
+#include "config/config.h"
+#include "rpc/forward/forward_priv.h"
+#include "util/name_key.h"
+#include "wire/rpc.h"
+
+void marks_begin(struct fwd_call *k, const struct rn_rpc_arrival *a) {
+  const struct rn_forward *f = k->f;
+  const bool may_retry = k->route->tries > 1;
+  k->traits = a->context.traits;
+  k->met_older = false;
+  k->repeats = may_retry && (k->route->cfg->idempotent || (k->traits & RN_TRAIT_REPEATS) != 0);
+  k->marking = MARKING_NONE;
+  if (k->repeats || a->kind != RN_HANDLER_UNARY)
+    return;
+  if ((k->traits & RN_TRAIT_IF_MARKED) != 0)
+    k->marking = MARKING_REQUIRED;
+  else if (may_retry && f->cfg.learns_marks)
+    k->marking = MARKING_TRIED;
+  k->method_key =
+      method_key(rn_wire_u64(f->hash_key) + k->route->counts, a->method, a->method_bytes, false);
+}
+
+/* Otherwise the call might wait for a slot first, and then wait once more without the trait. */
+bool marks_refuse(struct fwd_call *k) {
+  return k->marking == MARKING_REQUIRED && k->retry.attempts == 0 &&
+         !rn_dispatch_is_idle(k->f->dispatch) &&
+         rn_marks_known(&k->f->marks, k->method_key) == RN_MARK_LACKING;
+}
+
+/* A call that has waited is no probe: it would lose its slot. */
+static enum rn_mark mark_for(struct fwd_call *k) {
+  return k->place != PLACE_PLAIN && k->job.has_waited
+             ? rn_marks_known(&k->f->marks, k->method_key)
+             : rn_marks_for_call(&k->f->marks, k->method_key, forward_now(k->f));
+}
+
+bool marks_open(struct fwd_try *t, const struct rn_quic_conn *c) {
+  struct fwd_call *k = t->call;
+  const bool knows = rn_quic_conn_has_marks(c);
+  t->is_older = t->blocks && !knows;
+  if (!knows && k->marking == MARKING_REQUIRED) {
+    k->met_older = true;
+    return false;
+  }
+  t->if_marked = knows && k->marking != MARKING_NONE &&
+                 (k->marking != MARKING_TRIED || mark_for(k) == RN_MARK_POSSIBLE);
+  return true;
+}
+
+bool marks_failed(struct fwd_try *t, struct rn_setback s) {
+  struct fwd_call *k = t->call;
+  if (s.kind == RN_SETBACK_LOST) {
+    k->met_older |= t->is_older;
+    if (t->if_marked && !s.is_idempotent)
+      k->marking = MARKING_REQUIRED;
+    else if (s.is_idempotent && !k->repeats && k->marking < MARKING_WANTED)
+      k->marking = MARKING_WANTED;
+  }
+  if (s.kind != RN_SETBACK_UNMARKED || !t->if_marked)
+    return false;
+  rn_marks_note(&k->f->marks, k->method_key, RN_MARK_LACKING, forward_now(k->f));
+  if (k->marking != MARKING_TRIED)
+    return false;
+  k->marking = MARKING_NONE;
+  return true;
+}

@@ -1,0 +1,72 @@
+/* A node compares the outcomes of a method among the processes that serve it. */
+#include "rn_cases.h"
+
+#include "apps_world.h"
+
+#include <stdio.h>
+
+static struct fake_app *apps[APPS];
+static uint32_t failing; /* a bit for each application */
+
+static int begin_with_three(void **state) {
+  const int err = begin(state);
+  for (uint32_t i = 0; i < APPS; i++) {
+    apps[i] = attach_app(i);
+    apps[i]->holds = true;
+  }
+  return err;
+}
+
+/* Makes three calls at a time, one round in 100 ms. Returns how many have failed. */
+static uint32_t failures_in(const char *method, uint32_t rounds) {
+  static struct outcome outcomes[APPS];
+  uint32_t failures = 0;
+  for (uint32_t round = 0; round < rounds; round++) {
+    for (uint32_t i = 0; i < APPS; i++)
+      ask(method, 5, &outcomes[i]);
+    turns(10);
+    for (uint32_t i = 0; i < APPS; i++) {
+      while (apps[i]->count > 0)
+        fake_end(apps[i], fake_any(apps[i]), failing >> i & 1U ? RN_UP_ERROR : RN_UP_REPLY, "");
+    }
+    turns(10);
+    run_ms(80);
+    for (uint32_t i = 0; i < APPS; i++)
+      failures += outcomes[i].done != 1 || outcomes[i].err != RN_OK;
+  }
+  return failures;
+}
+
+TEST_WITH(a_broken_process_gets_few_calls_until_it_has_recovered, begin_with_three, stop) {
+  failing = 1;
+  assert_in_range(failures_in("app.echo", 100), 3, 12);
+  assert_true(stats().ejected > 0);
+  failing = 0;
+  assert_int_equal(failures_in("app.echo", 350), 0);
+  const uint64_t before = module->apps[0].given;
+  assert_int_equal(failures_in("app.echo", 10), 0);
+  assert_int_equal(module->apps[0].given - before, 10);
+}
+
+TEST_WITH(an_error_of_all_processes_ejects_none, begin_with_three, stop) {
+  failing = 7;
+  assert_int_equal(failures_in("app.echo", 50), 150);
+  assert_int_equal(stats().ejected, 0);
+  assert_int_equal(module->apps[0].given, 50);
+}
+
+TEST_WITH(errors_of_many_other_methods_leave_an_ejection_alone, begin_with_three, stop) {
+  char name[32];
+  failing = 1;
+  while (stats().ejected == 0)
+    assert_int_not_equal(failures_in("app.echo", 1), APPS);
+  failing = 7;
+  for (uint32_t i = 0; i < APPS_TROUBLES + 2; i++) {
+    (void)snprintf(name, sizeof(name), "app.other%u", i);
+    for (uint32_t app = 0; app < APPS; app++)
+      serve_method(app, 10 + i, RN_ATTACH_UNARY, name, false, RN_OK);
+    assert_int_equal(failures_in(name, 1), APPS);
+  }
+  failing = 1;
+  assert_in_range(failures_in("app.echo", 10), 0, 1);
+}

@@ -1,0 +1,81 @@
+/* tests/unit/wait/test_last_resort.c */
+#include "rn_cases.h"
+
+#include <string.h>
+
+#include "wait/last_resort.h"
+
+#define SECOND UINT64_C(1000000000)
+#define NOW    (1000 * SECOND)
+
+static struct rn_last_resort lcores[2];
+static struct rn_horizon_cell cells[2];
+
+static const struct rn_running_call subscription = { .begun_ns = NOW, .is_stream = true };
+
+static struct rn_running_call until(uint64_t seconds) {
+  return (struct rn_running_call){ .begun_ns = NOW, .deadline_ns = NOW + (seconds * SECOND) };
+}
+
+/* running: the lcore's only call; NULL: it has none. */
+static void look(uint32_t idx, const struct rn_running_call *running, uint64_t now_ns) {
+  struct rn_horizon own = { 0 };
+  if (running != NULL)
+    rn_horizon_add(&own, *running);
+  rn_last_resort_look(&lcores[idx], own, (struct rn_horizon_cells){ cells, sizeof(*cells), 2, idx },
+                      now_ns);
+}
+
+/* The call runs on the second lcore, and the first one decides. */
+static void drain_beside(struct rn_running_call running, uint64_t limit_s) {
+  memset(lcores, 0, sizeof(lcores));
+  memset(cells, 0, sizeof(cells));
+  for (uint32_t i = 0; i < 2; i++) {
+    assert_true(rn_last_resort_begin(&lcores[i], limit_s * SECOND, NOW));
+    look(i, i == 1 ? &running : NULL, NOW);
+  }
+  look(0, NULL, NOW);
+}
+
+static bool admits(struct rn_running_call call) {
+  return rn_last_resort_admits(&lcores[0], call, false, NOW);
+}
+
+TEST(no_call_may_outlast_the_running_ones) {
+  const struct rn_running_call unary = { .begun_ns = NOW };
+  drain_beside(until(60), 3600);
+  assert_true(admits(until(60)) && admits(unary));
+  assert_false(admits(until(61)) || admits(subscription));
+  drain_beside(until(29), 3600);
+  assert_false(admits(unary));
+}
+
+TEST(a_child_may_end_a_little_after_its_parent) {
+  drain_beside(until(60), 3600);
+  assert_true(rn_last_resort_admits(&lcores[0], until(61), true, NOW));
+  assert_false(rn_last_resort_admits(&lcores[0], until(62), true, NOW));
+}
+
+TEST(no_long_job_begins_that_the_limit_would_cut_off) {
+  drain_beside(subscription, 600);
+  assert_true(admits(until(600)));
+  assert_false(admits(until(620)) || admits(subscription));
+}
+
+TEST(it_ends_for_good_with_the_last_call_of_any_lcore) {
+  const struct rn_running_call later = until(60);
+  drain_beside(subscription, 600);
+  look(1, NULL, NOW);
+  look(0, NULL, NOW);
+  assert_false(lcores[0].is_open || lcores[1].is_open);
+  look(0, &later, NOW);
+  assert_false(admits(until(1)) || rn_last_resort_begin(&lcores[0], SECOND, NOW));
+}
+
+TEST(it_ends_at_the_limit) {
+  drain_beside(subscription, 600);
+  look(0, NULL, NOW + (600 * SECOND) - 1);
+  assert_true(lcores[0].is_open);
+  look(0, NULL, NOW + (600 * SECOND));
+  assert_false(lcores[0].is_open);
+}
