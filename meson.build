@@ -185,6 +185,6 @@ alias_target('benches', programs, quic_limit, forward_limit, app_limit, path_lim
 guarded = [guard_script, forward_limit, app_limit, path_limit]
 alias_target('guarded', guarded)
 # All that is installed, and what the suites system and interop run besides.
-alias_target('suites', installed, system_programs, interop_programs, guarded, balance_farm, congestion, bench_scale, link_emulator, harmless_plan, examples)
+alias_target('suites', installed, system_programs, interop_programs, guarded, balance_farm, congestion, bench_scale, link_emulator, harmless_plan, bad_day_referee, examples)
 # What tools/pgo runs to learn how often each line runs.
 alias_target('trainers', guard_script, quic_limit, forward_limit, path_limit)

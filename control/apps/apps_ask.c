@@ -336,7 +336,7 @@ void rn_app_asked(struct rn_app *app, const struct rn_attach_msg *m) {
     on_forget(app, m->number, m->kind != 0);
   } else if (m->type == RN_ATTACH_LEAVE && app->state == RN_APP_ATTACHED) {
     app->state = RN_APP_LEFT;
-    app->last_resort_ms = app->version >= 7 ? m->number : 0;
+    app->last_resort_ms = m->number;
     rn_app_listen(app, false);
     rn_app_tell(app, RN_MSG_APP_LEAVE);
   } else {

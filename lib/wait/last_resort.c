@@ -29,22 +29,28 @@ static struct rn_horizon_cell *cell_at(struct rn_horizon_cells cells, uint32_t i
 void rn_last_resort_look(struct rn_last_resort *r, struct rn_horizon own,
                          struct rn_horizon_cells cells, uint64_t now_ns) {
   bool is_untold = false;
+  const struct rn_horizon before = r->horizon;
   r->horizon = own;
   for (uint32_t i = 0; i < cells.count; i++) {
     struct rn_horizon_cell *cell = cell_at(cells, i);
     if (i == cells.own_idx) {
+      atomic_store(&cell->told_ns, now_ns);
       atomic_store(&cell->counted_ns, own.counted_ns + 1);
       atomic_store(&cell->at_ns, own.at_ns + 1);
     }
     const uint64_t at_ns = atomic_load(&cell->at_ns);
     is_untold |= at_ns == 0;
-    if (at_ns == 0)
+    if (at_ns == 0 || now_ns > atomic_load(&cell->told_ns) + RN_DRAIN_STALL_NS)
       continue;
     r->horizon.at_ns = MAX(r->horizon.at_ns, at_ns - 1);
     const uint64_t counted_ns = atomic_load(&cell->counted_ns);
     r->horizon.counted_ns = MAX(r->horizon.counted_ns, counted_ns - 1);
   }
   const bool awaits_lcore = is_untold && now_ns < r->begun_ns + UNTOLD_NS;
+  if (r->has_heard_all) /* or each child would make room for a later one */
+    r->horizon = (struct rn_horizon){ MIN(r->horizon.at_ns, before.at_ns),
+                                      MIN(r->horizon.counted_ns, before.counted_ns) };
+  r->has_heard_all = !awaits_lcore;
   r->is_open &= (r->horizon.at_ns != 0 || awaits_lcore) && now_ns < r->limit_ns;
   if (!r->is_open && cells.count > 0) /* it gets no further update to let the others close */
     atomic_store(&cell_at(cells, cells.own_idx)->at_ns, 1);
@@ -56,7 +62,7 @@ bool rn_last_resort_admits(const struct rn_last_resort *r, struct rn_running_cal
   if (!r->is_open)
     return false;
   rn_horizon_add(&own, call);
-  if (is_child) /* the limit ends it together with its parent */
+  if (is_child) /* its parent may be what the drain waits for */
     return own.at_ns <= r->horizon.at_ns + RN_DRAIN_TRANSIT_NS;
   const uint64_t horizon_ns = own.counted_ns < own.at_ns ? r->horizon.counted_ns : r->horizon.at_ns;
   const uint64_t left_ns = r->limit_ns - MIN(now_ns, r->limit_ns);

@@ -16,7 +16,9 @@
 #define RN_DRAIN_RESTART_NS UINT64_C(10000000000)
 /* A child's deadline is its parent's, but was this much later on the way at most. */
 #define RN_DRAIN_TRANSIT_NS UINT64_C(1000000000)
-#define RN_DRAIN_LOOK_NS    UINT64_C(50000000)
+/* An lcore that has not looked for this long has stalled, and its calls do not count. */
+#define RN_DRAIN_STALL_NS UINT64_C(15000000000)
+#define RN_DRAIN_LOOK_NS  UINT64_C(50000000)
 
 struct rn_running_call {
   uint64_t begun_ns;
@@ -35,6 +37,7 @@ void rn_horizon_add(struct rn_horizon *h, struct rn_running_call call);
 /* One lcore's horizon, for the others to read. All zeros: it does not drain yet. */
 struct rn_horizon_cell {
   _Atomic uint64_t at_ns, counted_ns; /* each plus 1 */
+  _Atomic uint64_t told_ns;
 };
 
 /* The cells of all lcores, `stride` bytes apart. count 0: there is no other lcore. */
@@ -49,6 +52,7 @@ struct rn_last_resort {
   uint64_t begun_ns, limit_ns;
   struct rn_horizon horizon; /* of all lcores, at the last look */
   bool is_open;
+  bool has_heard_all; /* from then on, the horizon only falls */
 };
 
 /* The drain ends after left_ns at the latest; 0 admits no call. False: it had begun already. */

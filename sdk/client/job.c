@@ -106,7 +106,9 @@ static enum rn_reason reason_of_terms(int32_t status) {
 /* The victim's function may end any job, so the new one begins first. */
 static void admit_at_limit(struct rn_job *job) {
   struct rpcnet_client *cl = job->cl;
-  struct rn_job *victim = rn_crowd_victim(&cl->crowd, job, rn_library_now(cl));
+  /* It could also close the client, while the other parts of a call to all workers begin. */
+  const bool is_part = job->choice != NULL && job->choice->is_part;
+  struct rn_job *victim = is_part ? NULL : rn_crowd_victim(&cl->crowd, job, rn_library_now(cl));
   if (victim == NULL) {
     rn_job_fail_as(job, RN_REASON_CLIENT_CALLS, "%s: %u %s", job->method, cl->active,
                    rn_reason_text(RN_REASON_CLIENT_CALLS));
@@ -208,6 +210,8 @@ void rn_job_leave(struct rn_job *job, enum rn_bal_outcome outcome) {
   if (peer == NULL)
     return;
   peer->sent -= rn_job_is_sent(job);
+  peer->barred -= job->holds_peer;
+  job->holds_peer = false;
   rn_peer_relieved(peer);
   if (job->choice != NULL)
     rn_place_undo(job->cl->cluster, job, outcome);
@@ -311,7 +315,8 @@ void rn_job_cancel(struct rn_job *job, enum rn_reason why) { rn_job_fail(job, wh
 
 /* The reason says where the job has spent its time. */
 static enum rn_reason late_reason(const struct rn_job *job) {
-  if (job->state == RN_JOB_WAITS && job->cause != NULL)
+  if (job->state == RN_JOB_WAITS && job->cause != NULL &&
+      !(job->has_waited && job->retry.attempts > 0))
     return job->has_waited ? RN_REASON_CLIENT_WAITED : RN_REASON_CLIENT_HELD_BACK;
   if (rn_job_is_sent(job) || job->retry.attempts > 0)
     return job->ops->is_stream ? RN_REASON_CLIENT_STREAM_LATE : RN_REASON_CLIENT_LATE;

@@ -67,6 +67,7 @@ struct rn_job {
   uint8_t marking;  /* enum rn_marking of marking.h */
   bool knows_marks; /* the server of the present attempt does */
   bool may_inquire; /* an older server has kept the present attempt from RN_TRAIT_IF_MARKED */
+  bool holds_peer;  /* it counts in rn_peer.barred */
   bool is_barred;   /* marking.h: its timer starts an inquiry */
 };
 

@@ -56,7 +56,8 @@ bool rn_marking_bars(struct rn_job *job, const struct rn_quic_conn *conn) {
   if (job->marking != RN_MARKING_REQUIRED || rn_quic_conn_has_marks(conn))
     return false;
   rn_list_remove(&job->node);
-  job->is_barred = true;
+  job->is_barred = job->holds_peer = true;
+  job->peer->barred++;
   rn_wheel_set(rn_library_wheel(job->cl), &job->timer, 0);
   return true;
 }

@@ -13,6 +13,7 @@ struct rn_peer {
   struct rn_dialler dialler;
   struct rn_list queued;          /* jobs that wait for the connection, or for a stream of it */
   uint32_t sent;                  /* jobs on the connection */
+  uint32_t barred;                /* jobs that wait for an inquiry instead: marking.h */
   struct rn_directors *directors; /* set by the owner for the client's server; else NULL */
   struct rn_list detoured;        /* jobs for which rn_detour_waits */
   /* Set by the owner for a worker: only the connection with the serial `passed` gets jobs. */

@@ -3,10 +3,11 @@ import os
 import random
 import sys
 
-from nodes import run
+from nodes import check, run
 from python_site import ROOT, other_packages, use_package
 
 EXAMPLE = ROOT / "examples/embeddings/embed.py"
+ROUNDING = 1e-5
 WORDS = "the a cat train river market quickly opens closes under bright old city music doctor reads garden storm answer window".split()
 
 
@@ -27,3 +28,24 @@ def use_model(work):
 def sentences(count, seed):
     rng = random.Random(seed)
     return [" ".join(rng.choices(WORDS, k=rng.randint(6, 14))) for _ in range(count)]
+
+
+def local_embeddings(texts):
+    import numpy
+    import onnxruntime
+    from huggingface_hub import hf_hub_download
+    from tokenizers import Tokenizer
+
+    words, weights = (hf_hub_download("Xenova/all-MiniLM-L6-v2", name) for name in ("tokenizer.json", "onnx/model.onnx"))
+    tokenizer, model = Tokenizer.from_file(words), onnxruntime.InferenceSession(weights)
+    tokenizer.no_padding()
+    for text in texts:
+        one = tokenizer.encode(text)
+        mean = model.run(None, {"input_ids": [one.ids], "attention_mask": [one.attention_mask], "token_type_ids": [one.type_ids]})[0][0].mean(axis=0)
+        yield text, (mean / numpy.linalg.norm(mean)).tolist()
+
+
+def difference(got, wanted):
+    most = max(abs(a - b) for a, b in zip(got, wanted, strict=True))
+    check(most < ROUNDING, f"a result differs by {most}")
+    return most

@@ -89,7 +89,7 @@ QUICK = [
 MESON = [
     meson("unit", "unit", "debug", Pace.WAITS, 140, lanes=2),
     meson("unit", "races", "clang", Pace.WAITS, 25),
-    meson("sim", "sim", "clang", Pace.COMPUTES, 60, "'sim_harmless*'"),  # too slow for more than a few seeds under the sanitizers
+    meson("sim", "sim", "clang", Pace.COMPUTES, 60, "'sim_harmless*' 'sim_bad_day*'"),  # too slow for more than a few seeds under the sanitizers
     meson("sim", "sim", "debug", Pace.COMPUTES, 60),
     meson("fuzz", "fuzz", "debug", Pace.COMPUTES, 50),
     meson("tidy", "tidy", "clang", Pace.COMPUTES, 40),
@@ -229,6 +229,8 @@ LONG_PROGRAMS = [
     "tests/system/grpc_interop.py",
     "tests/system/attach_kserve.py",
     "tests/system/embeddings.py",
+    "tests/system/embeddings_bad_day.py",
+    "tests/system/bad_day.py --seeds 20 --jobs 3",
     "tests/system/grpc_servicers.py --long",
     "tests/system/jobs.py --long",
     "tests/system/jobs.py --long --rust",

@@ -95,3 +95,16 @@ foreach text : import('fs').read('harmless/scenarios.c').split('\nSCENARIO(')
   endif
 endforeach
 test('sim_harmless_all', sim_harmless, suite: 'long', timeout: 3600)
+# A bad day, on the same machines.
+bad_day_lib = static_library('rn_bad_day', 'bad_day/day.c', 'bad_day/judge.c', 'bad_day/oracle.c', 'harmless/plan_text.c', include_directories: inc,
+  dependencies: [util_dep, dep_m], pic: true)
+bad_day_referee = executable('bad_day_referee', 'bad_day_referee.c', include_directories: inc, link_with: bad_day_lib)
+bad_day_users = shared_library('bad_day_users', 'bad_day/users.c', 'harmless/sockets.c', include_directories: [inc, harness_inc],
+  link_with: library_objects, dependencies: [client_dep, balance_dep], link_args: '-Wl,--exclude-libs,ALL', override_options: 'b_lundef=false')
+sim_bad_day = executable('test_bad_day', 'test_bad_day.c', 'bad_day/play.c', 'bad_day/process.c', link_with: [bad_day_users, bad_day_lib],
+  dependencies: machines_dep)
+test('sim_bad_day', sim_bad_day, args: ['--seeds', get_option('b_sanitize').contains('address') ? '2' : '9'], suite: ['sim', 'whole'], timeout: 600)
+test('sim_bad_day_overload', sim_bad_day, args: ['--scenario', 'overload', '--seeds', get_option('b_sanitize').contains('address') ? '2' : '12'],
+  suite: ['sim', 'whole'], timeout: 600)
+test('sim_bad_day_all', sim_bad_day, suite: 'long', timeout: 10800)
+test('sim_bad_day_overload_all', sim_bad_day, args: ['--scenario', 'overload'], suite: 'long', timeout: 600)

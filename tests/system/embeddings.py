@@ -18,13 +18,12 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "harness"))
 from cases import case, fixture, main  # noqa: E402
-from embedding_model import EXAMPLE, sentences, use_model  # noqa: E402
+from embedding_model import EXAMPLE, difference, local_embeddings, sentences, use_model  # noqa: E402
 from nodes import PATIENCE_S, check, run, until  # noqa: E402
 from two_workers import TwoWorkers  # noqa: E402
 
 TEXTS = [*sentences(40, 1), "", "Ünïcödé 猫 🐈"]
 LONG_TEXT = "longer than the model takes " * 200
-ROUNDING = 1e-5
 CLIENTS, CALLS_EACH = 8, 40  # at once: more than the slots of all processes
 # The example with a drain that a busy machine cannot outlast.
 PATIENT = "import embed; embed.service._drain_s = 3600; embed.service.run()"
@@ -48,28 +47,7 @@ def cluster(shared_world):
 
 @fixture(scope="module")
 def wanted(cluster):
-    return dict(local_embeddings())
-
-
-def local_embeddings():
-    import numpy
-    import onnxruntime
-    from huggingface_hub import hf_hub_download
-    from tokenizers import Tokenizer
-
-    words, weights = (hf_hub_download("Xenova/all-MiniLM-L6-v2", name) for name in ("tokenizer.json", "onnx/model.onnx"))
-    tokenizer, model = Tokenizer.from_file(words), onnxruntime.InferenceSession(weights)
-    tokenizer.no_padding()
-    for text in *TEXTS, LONG_TEXT:
-        one = tokenizer.encode(text)
-        mean = model.run(None, {"input_ids": [one.ids], "attention_mask": [one.attention_mask], "token_type_ids": [one.type_ids]})[0][0].mean(axis=0)
-        yield text, (mean / numpy.linalg.norm(mean)).tolist()
-
-
-def difference(got, wanted):
-    most = max(abs(a - b) for a, b in zip(got, wanted, strict=True))
-    check(most < ROUNDING, f"a result differs by {most}")
-    return most
+    return dict(local_embeddings([*TEXTS, LONG_TEXT]))
 
 
 @case

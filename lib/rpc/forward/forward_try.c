@@ -1,8 +1,8 @@
 /* lib/rpc/forward/forward_try.c: tries workers, one after another or two at a time, until one
  * answers. */
 #include "config/config.h"
-#include "quic/liveness.h"
 #include "rpc/clear.h"
+#include "quic/liveness.h"
 #include "rpc/forward/forward_priv.h"
 #include "util/err.h"
 #include "wire/rpc.h"
@@ -179,6 +179,8 @@ int try_begin(struct fwd_call *k, struct fwd_try *t, const struct fwd_first *fir
     if (is_left_out(t, err)) {
       try_end(t, RN_FORWARD_TURNED_BACK);
       err = RN_ERR_NOENT;
+      if (k->retry.attempts == 0) /* its client drops the trait, or newer workers would get all */
+        return err;
       continue;
     }
     f->stats.unreached++;
@@ -331,9 +333,9 @@ static int begin_next(struct fwd_try *t, struct rn_setback s, enum rn_retry_verd
   if (s.kind != RN_SETBACK_UNMARKED || verdict != RN_RETRY_WAIT)
     rn_dispatch_refused(f->dispatch, &k->job, key, only_full);
   const int err = try_begin(k, other_of(t), NULL);
-  const bool waits = verdict == RN_RETRY_WAIT || is_passing(s);
-  return err != RN_OK && waits && !(k->met_older && k->marking == MARKING_REQUIRED) ? RN_ERR_AGAIN
-                                                                                    : err;
+  if (err != RN_OK && k->met_older && k->marking == MARKING_REQUIRED)
+    return s.kind == RN_SETBACK_UNMARKED ? RN_ERR_NOENT : err; /* its client asks for the mark */
+  return err != RN_OK && (verdict == RN_RETRY_WAIT || is_passing(s)) ? RN_ERR_AGAIN : err;
 }
 
 bool try_again(struct fwd_try *t, struct rn_setback s, enum rn_forward_outcome how,
@@ -410,8 +412,11 @@ void try_silent(struct fwd_try *t, bool may_fail) {
   struct fwd_call *k = t->call;
   const struct rn_forward *f = k->f;
   const struct rn_setback s = { .kind = (uint8_t)loss_of(t) };
-  const bool may_move = s.kind == RN_SETBACK_UNSENT ||
-                        (try_may_repeat(t) && k->retry.attempts + 1u < RN_RETRY_ATTEMPTS);
+  /* Only an acknowledgement shows that a handler has taken the trait. */
+  const bool repeats =
+      k->repeats || (t->if_marked && (may_fail || rn_quic_stream_is_acknowledged(t->s)));
+  const bool may_move =
+      s.kind == RN_SETBACK_UNSENT || (repeats && k->retry.attempts + 1u < RN_RETRY_ATTEMPTS);
   const bool goes_back = k->kind == RN_HANDLER_UNARY && (may_fail || (may_move && k->resends));
   uint8_t head[HEAD_BYTES];
   if (!may_move && !goes_back)

@@ -127,7 +127,8 @@ static struct rn_again *enrol(struct rn_job *job) {
     *choice->again = (struct rn_again){
       .waits = { .w = { .since_ns = choice->since_ns,
                         .deadline_ns = job->until_ns,
-                        .caller_key = rn_terms_caller_key(job->terms) },
+                        .caller_key = rn_terms_caller_key(job->terms),
+                        .is_silent = !job->is_named },
                  .method = key_of(job->method) + 3 * key_of(choice->tags) + choice->streaming,
                  .is_pinned = c->strategy->uses_affinity },
       .job = job

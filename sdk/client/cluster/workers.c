@@ -197,7 +197,7 @@ bool rn_workers_send(struct rn_cluster_client *c) {
       moved |= give_back(w);
     w->peer.may_have_claims = rn_again_any_waits(c);
     moved |= rn_peer_send(&w->peer);
-    if (!w->listed && w->peer.sent == 0)
+    if (!w->listed && w->peer.sent + w->peer.barred == 0)
       worker_free(c, w);
   }
   return moved;

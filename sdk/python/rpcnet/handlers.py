@@ -273,7 +273,7 @@ class Handler(Served):
             end_child(error)
         if isinstance(error, SystemExit):
             log.error("%s: the handler has raised SystemExit, which ends the process", self.name, exc_info=error)
-            end_child(error)
+            end_child(error if error.code else SystemExit(1))  # its other calls are lost
         try:
             if self._explain(call, error):
                 return

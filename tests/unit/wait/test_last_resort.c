@@ -74,8 +74,24 @@ TEST(it_ends_for_good_with_the_last_call_of_any_lcore) {
 
 TEST(it_ends_at_the_limit) {
   drain_beside(subscription, 600);
+  look(1, &subscription, NOW + (599 * SECOND));
   look(0, NULL, NOW + (600 * SECOND) - 1);
   assert_true(lcores[0].is_open);
   look(0, NULL, NOW + (600 * SECOND));
+  assert_false(lcores[0].is_open);
+}
+
+TEST(children_do_not_push_the_end_away) {
+  const struct rn_running_call child = until(61);
+  drain_beside(until(60), 3600);
+  look(0, &child, NOW);
+  assert_false(rn_last_resort_admits(&lcores[0], until(62), true, NOW));
+}
+
+TEST(a_stalled_lcore_does_not_keep_it_open) {
+  drain_beside(subscription, 600);
+  look(0, NULL, NOW + RN_DRAIN_STALL_NS);
+  assert_true(lcores[0].is_open);
+  look(0, NULL, NOW + RN_DRAIN_STALL_NS + 1);
   assert_false(lcores[0].is_open);
 }
