@@ -4,7 +4,7 @@
 #include "quic/close_text.h"
 #include "quic/overdue.h"
 #include "quic/crypto/secret.h"
-#include "rpc/drain.h"
+#include "rpc/flow/drain.h"
 #include "util/err.h"
 
 #include <string.h>

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "gateway/exchange.h"
-#include "util/name_key.h"
+#include "wait/name_key.h"
 
 #define SEED UINT64_C(0x9e3779b97f4a7c15)
 

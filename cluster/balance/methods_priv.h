@@ -12,7 +12,7 @@
 #include "cluster/balance/balance_priv.h"
 #include "cluster/balance/lateness.h"
 #include "cluster/balance/track.h"
-#include "util/name_key.h"
+#include "wait/name_key.h"
 
 #define WAYS        8u /* places at which one key can be */
 #define FAILED_KEYS 8u

@@ -1,5 +1,5 @@
 /* control/node/drain.h: drains the node, so that it ends without losing a call. The node leaves the
- * cluster, refuses most new calls (rpc/drain.h), and lets the calls in progress finish.
+ * cluster, refuses most new calls (rpc/flow/drain.h), and lets the calls in progress finish.
  *
  *   SHUTDOWN of rpcnetd --> ANNOUNCING --RN_DRAIN_ANNOUNCE_NS--> FINISHING --> OVER
  *                     \---- not in a cluster --------------------^

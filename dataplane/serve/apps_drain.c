@@ -1,7 +1,7 @@
 /* dataplane/serve/apps_drain.c: what attachments get while they or their node drain. The rule for
  * both is that of wait/last_resort.h. */
 #include "dataplane/serve/apps_priv.h"
-#include "rpc/drain.h"
+#include "rpc/flow/drain.h"
 
 static struct rn_running_call timing_of(const struct app_call *c) {
   return (struct rn_running_call){ c->entry.w.since_ns, c->entry.w.deadline_ns, c->is_stream,

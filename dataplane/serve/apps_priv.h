@@ -262,6 +262,10 @@ static inline uint32_t *apps_streams(const struct apps *a, const struct attached
 }
 static inline uint64_t apps_now(const struct apps *a) { return rn_wheel_now(a->wheel); }
 static inline uint64_t app_bit(const struct attached *app) { return UINT64_C(1) << app->idx; }
+/* Whether the attachment's handler has the idempotent mark, if c needs it. */
+static inline bool apps_mark_fits(const struct attached *app, const struct app_call *c) {
+  return !c->needs_mark || (c->method->idempotent & app_bit(app)) != 0;
+}
 
 /* apps.c */
 /* Begins to end an attachment. It gets no new calls, and its calls end in the next turns. status:
@@ -348,8 +352,8 @@ void apps_queue_publish(struct apps *a, struct rn_lcore_stats *out);
 int apps_push(struct apps *a, struct attached *app, enum rn_attach_down type,
               const struct rn_attach_head *head, const void *bytes, size_t len);
 /* Gives c to an attachment, and sends as much of the params as fits into one message. Errors as
- * apps_push, or RN_ERR_LIMIT: no memory, or RN_ERR_PROTO: c needs another schema or a mark. Then nothing
- * was sent. */
+ * apps_push, or RN_ERR_LIMIT: no memory, or RN_ERR_PROTO: c needs another schema or a mark. Then
+ * nothing was sent. */
 int apps_give(struct apps *a, struct attached *app, struct app_call *c);
 /* A message about c is still to be sent. */
 void apps_due(struct app_call *c);
@@ -401,11 +405,7 @@ void apps_outliers_forget(struct app_method *m);
 void apps_describe(struct rn_call *rpc, const uint8_t *name, size_t len);
 /* Whether c, which names the schema `wanted`, may run in this attachment (wire/schema.h). */
 bool apps_schema_fits(const struct attached *app, const struct app_call *c, uint64_t wanted);
-/* Whether the attachment has the idempotent mark, if c needs it. */
-static inline bool apps_mark_fits(const struct attached *app, const struct app_call *c) {
-  return !c->needs_mark || (c->method->idempotent & app_bit(app)) != 0;
-}
-/* After either has said no: gives c to a free attachment that fits, or else refuses and frees it. */
+/* c's schema or mark does not fit: gives c to a free attachment that fits, or refuses it. */
 void apps_divert(struct apps *a, const struct attached *app, struct app_call *c);
 
 /* apps_drain.c */

@@ -45,8 +45,8 @@ struct rn_attach_msg {
   uint16_t version_least; /* HELLO: the lowest */
   /* SERVE, FORGET and their answers: number of the method, 0..RN_ATTACH_METHODS_MAX - 1, chosen by
    * the application. WELCOME: number of the attachment. HELLO: the application's drain time in
-   * milliseconds; 0: not declared. LEAVE, from version 7 on: for this many milliseconds it takes the
-   * calls of wait/last_resort.h. */
+   * milliseconds; 0: not declared. LEAVE, from version 7 on: for this many milliseconds it takes
+   * the calls of wait/last_resort.h. */
   uint32_t number;
   uint16_t kind; /* SERVE: enum rn_attach_kind. FORGET, from version 6 on: 1 if it is a pause */
   /* SERVE: 1: a call may be handled more than once. So if the application dies, another application

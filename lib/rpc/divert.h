@@ -12,7 +12,7 @@
 
 /* The server calls `route` as soon as a call's method name is there, before it looks for a handler
  * of its own. It may ask more than once about one call. While it drains it hands over
- * only the calls that rpc/drain.h admits. */
+ * only the calls that rpc/flow/drain.h admits. */
 struct rn_rpc_diversion {
   /* Returns a value that is passed to take, or NULL: the call stays with the server. name: text
    * without control characters, of 1 to 1,023 bytes, not NUL-terminated. Not called for streaming

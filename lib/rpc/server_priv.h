@@ -13,7 +13,7 @@
  *   flow/        credit, and waiting for memory
  *   body.c       memory for requests and answers that do not fit one datagram */
 #pragma once
-#include "rpc/drain.h"
+#include "rpc/flow/drain.h"
 #include "rpc/access.h"
 #include "rpc/flow/flow.h"
 #include "rpc/flow/reset.h"

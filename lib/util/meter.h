@@ -75,6 +75,9 @@ void rn_meter_clear(struct rn_meter *m);
 
 static inline void rn_meter_begin(struct rn_meter *m) { rn_tally_bump(&m->begun, 1); }
 
+/* Takes back the beginning of a call that its client sends again at once. */
+static inline void rn_meter_take_back(struct rn_meter *m) { rn_tally_bump(&m->begun, UINT64_MAX); }
+
 /* Counts an error with its status code, which is not OK. A number that no code has is UNKNOWN. */
 static inline void rn_meter_code(struct rn_meter *m, uint32_t code) {
   rn_tally_bump(&m->codes[rn_code_known(code)], 1);

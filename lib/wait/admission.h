@@ -91,8 +91,8 @@ struct rn_admission_ops {
   /* A claim is GRANTED: its client may send e->room calls. Once before that, e->room may be 0:
    * the claim is still WAITING, and other calls have got places. */
   void (*grant)(void *ctx, struct rn_entry *e);
-  /* e has left. A call: RN_TURNED_BACK, RN_SHED, RN_EXPIRED or RN_QUEUE_FULL. A claim: RN_PLACED if a call has
-   * used it. */
+  /* e has left. A call: RN_TURNED_BACK, RN_SHED, RN_EXPIRED or RN_QUEUE_FULL. A claim: RN_PLACED
+   * if a call has used it. */
   void (*end)(void *ctx, struct rn_entry *e, enum rn_verdict why);
   /* The round-trip time to e's client. */
   uint64_t (*rtt_ns)(void *ctx, const struct rn_entry *e);

@@ -32,6 +32,7 @@ struct rn_horizon {
   uint64_t counted_ns; /* the same, with RN_DRAIN_UNNAMED_NS */
 };
 
+/* Moves the horizon to the call's deadline, if that is later. */
 void rn_horizon_add(struct rn_horizon *h, struct rn_running_call call);
 
 /* One lcore's horizon, for the others to read. All zeros: it does not drain yet. */

@@ -12,8 +12,8 @@
  * The limit that follows takes no notice of the quick calls. At the end of a slow spell quick calls
  * also pass late ones, but they follow a silence, and the late calls began in it.
  *
- * A slow spell can pass for an overload by chance. So once calls are quick again, the limit rises at
- * once to the number of calls that the service used to finish in a third of their deadline.
+ * A slow spell can pass for an overload by chance. So once calls are quick again, the limit rises
+ * to the number of calls that the service used to finish in a third of their deadline.
  *
  * Each lcore has a limit of its own. While one is met, a single late call gives another lcore one.
  *

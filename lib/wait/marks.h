@@ -18,7 +18,7 @@ enum rn_mark {
   RN_MARK_UNTOLD, /* the method's workers do not know the trait */
 };
 
-/* All zeros: no refusals. `method` is a key of util/name_key.h. */
+/* All zeros: no refusals. `method` is a key of wait/name_key.h. */
 struct rn_marks {
   struct rn_marks_entry {
     uint64_t method;

@@ -43,11 +43,13 @@ struct rn_outcomes {
   uint8_t lcore;
 };
 
+/* With one lcore, `log` is not used. Nothing to release. */
 void rn_outcomes_init(struct rn_outcomes *o, struct rn_outcome_log *log, uint32_t lcores,
                       uint32_t lcore_idx);
 /* A random number that all lcores agree on, for their keys of methods. `own` is not 0. */
 uint64_t rn_outcomes_seed(const struct rn_outcomes *o, uint64_t own);
 
+/* Writes it to the log, unless this lcore has reached its rate. */
 void rn_outcomes_tell(struct rn_outcomes *o, struct rn_outcome outcome);
 
 static inline bool rn_outcomes_has_news(const struct rn_outcomes *o) {

@@ -7,8 +7,8 @@
 
 #include "client/cluster/cluster.h"
 #include "client/holdback.h"
-#include "client/inquiry.h"
-#include "client/marking.h"
+#include "client/marks/inquiry.h"
+#include "client/marks/marking.h"
 #include "quic/close_text.h"
 #include "util/err.h"
 
@@ -124,6 +124,8 @@ bool rn_job_takes_error(struct rn_job *job, struct rn_rpc_client_call *ended,
   if (rn_marking_failed(job, s)) {
     if (rn_again_has_waited(job->choice)) /* it keeps its turn, as after a worker that was full */
       (void)rn_again_takes(job, RN_SETBACK_FULL, RN_RETRY_WAIT, RPCNET_CODE_RESOURCE_EXHAUSTED);
+    else if (job->choice != NULL)
+      rn_worker_of(job->peer)->shown.calls--;
     retry(job, ended, RN_BAL_CANCELLED);
     return true;
   }

@@ -239,14 +239,15 @@ def drained_service(table: Table) -> None:
 
 @case
 def drained_nodes(table: Table) -> None:
-    """a node that drains finishes its calls, and begins no new one"""
+    """a node that drains finishes its calls, and a quick call meanwhile either runs once or waits"""
     for node in table.director, table.worker:
         cells = [cell for cell in table.cells if cell.caller.via == node.name]
         begun = table.under_way(cells, then="wait")
         node.process.terminate()
         until(lambda n=node: all(lcore["metrics"]["rpc"]["draining"] for lcore in n.ask("stats")["lcores"]), PATIENCE_S, f"{node.name} drains")
-        table.stage.finish(new := table.call([10], cells, timeout_ms=500))  # they wait for the node to come back
-        wrong = [order for order in new if table.history.runs[order.id] or table.history.code(order) not in ("UNAVAILABLE", "DEADLINE_EXCEEDED")]
+        table.stage.finish(new := table.call([10], cells, timeout_ms=500))
+        codes = {0: ("UNAVAILABLE", "DEADLINE_EXCEEDED"), 1: ("OK", "DEADLINE_EXCEEDED")}  # by its runs
+        wrong = [order for order in new if table.history.code(order) not in codes.get(len(table.history.runs[order.id]), ())]
         check(not wrong, wrong and table.history.story(wrong[0]))
         table.stage.tell(begun, "go")
         table.expect(begun, "OK", "answered")

@@ -121,7 +121,10 @@ def counts(scene):
 
     until(lambda: counted() == wanted, PATIENCE_S, counted)
     workers = scene.rows("workers").values()
-    check((sum(w["calls"] for w in workers), sum(w["errors"] for w in workers)) == (31, 6) and all(w["connections"] > 0 for w in workers), workers)
+    for node in scene.workers:
+        node.await_counters()
+    attempts = 31 + sum(node.total("rpc", "unmarked") for node in scene.workers)
+    check((sum(w["calls"] for w in workers), sum(w["errors"] for w in workers)) == (attempts, 6) and all(w["connections"] > 0 for w in workers), workers)
     series = scene.metrics()
     sleeps = 'rpcnet_method_seconds_%s{method="sleep",kind="forwarded"%s}'
     check(series[sleeps % ("bucket", ',le="0.01048576"')] == "0" and series[sleeps % ("count", "")] == "4" and float(series[sleeps % ("sum", "")]) >= 0.12, "sleep")

@@ -22,7 +22,7 @@
 #include <stdint.h>
 
 #include "rpc/divert.h"
-#include "rpc/drain.h"
+#include "rpc/flow/drain.h"
 #include "rpc/forward/pool.h"
 #include "rpc/metering.h"
 #include "rpc/server.h"

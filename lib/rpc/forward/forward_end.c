@@ -336,6 +336,9 @@ static void end_unmarked(struct fwd_call *k) {
   if (k->place == PLACE_QUEUED)
     queue_give_up(k);
   k->f->stats.unmarked++;
+  if (k->meter != NULL)
+    rn_meter_take_back(k->meter);
+  k->meter = NULL;
   tell_outcome(k, RN_RPC_CANCELLED, &st);
   if (k->client != NULL)
     forward_answer(k->client, k->kind, k->id, &st, k->request == REQUEST_FIN);

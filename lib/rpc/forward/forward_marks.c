@@ -1,7 +1,7 @@
 /* lib/rpc/forward/forward_marks.c: lets a try carry "may repeat" from its start (wait/marks.h). */
 #include "config/config.h"
 #include "rpc/forward/forward_priv.h"
-#include "util/name_key.h"
+#include "wait/name_key.h"
 #include "wire/rpc.h"
 
 void marks_begin(struct fwd_call *k, const struct rn_rpc_arrival *a) {

@@ -5,8 +5,8 @@
  * once. A process begins a batch as soon as it is idle, with as many calls as wait.
  *
  * No real system could do that if the whole service is broken. Errors of all its processes cannot
- * be told from bad requests, so the oracle goes on sending calls. And only a call shows that a crash
- * loop is over, so each new process gets one. */
+ * be told from bad requests, so the oracle goes on sending calls. And only a call shows that a
+ * crash loop is over, so each new process gets one. */
 #include <stdlib.h>
 
 #include "day.h"
@@ -112,7 +112,7 @@ static void try_again(const struct queue *q, struct call *c) {
   c->attempts = 0;
 }
 
-/* The marks change in a rollout, so none counts there. Neither does that of a lost child's parent. */
+/* The marks change in a rollout, so none counts there. A lost parent fails its child. */
 static void finish(struct queue *q, struct slot *s) {
   struct call *c = &q->calls[s->call];
   const bool repeats = q->flow->method == METHOD_MARKED && q->day->trouble != TROUBLE_ROLLOUT &&

@@ -1,5 +1,5 @@
-/* tests/sim/bad_day/users.c: a program on librpcnet. With PATH_GATEWAY it has the gateway's options,
- * and each call comes on a connection of its own. */
+/* tests/sim/bad_day/users.c: a program on librpcnet. With PATH_GATEWAY it has the gateway's
+ * options, and each call comes on a connection of its own. */
 #include <rpcnet/cluster.h>
 #include <stdio.h>
 #include <string.h>

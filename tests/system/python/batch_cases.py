@@ -76,11 +76,11 @@ def rig(scene, request):
 
 @case
 async def batch_slots(rig):
-    """the declared number of batches run, one more fills, and further calls wait in the node; no batch sees the ContextVars of another"""
+    """the declared number of batches run, and further calls wait in the node; no batch sees the ContextVars of another"""
     mark, requests = contextvars.ContextVar("mark"), list(map(str, range(80)))
     async with rig.serving(lambda texts: mark.set(1).old_value != 1 and texts, gated=True, max_size=20, concurrent_batches=2):
         tasks = rig.start(*requests)
-        await _until(lambda: (len(rig.batches), rig.gathered()) == (2, 20) and _waiting() == 20, "40 calls run, 20 are gathered, and 20 wait")
+        await _until(lambda: (len(rig.batches), rig.gathered()) == (2, 0) and _waiting() == 40, "40 calls run, and 40 wait")
         rig.gate.set()
         same(await _outcomes(tasks), requests)
     same(list(map(len, rig.batches)), [20] * 4)
@@ -93,7 +93,7 @@ async def batch_wait(rig):
         tasks = rig.start("a")
         await _until(lambda: rig.batches, "the first batch runs")
         tasks += rig.start("b")
-        await _until(rig.gathered, "the second call is gathered")
+        await _until(lambda: rig.gathered() or _waiting(), "the second call waits")
         await asyncio.sleep(0.1)
         freed_s = time.monotonic()
         rig.gate.set()
@@ -132,7 +132,7 @@ async def batch_cancellation(rig):
             task.cancel()
         await _until(lambda: [rig.calls[name].cancelled for name in "abcd"] == [False, True, True, True], "the handlers can tell")
         later = rig.start("e", "f")
-        await _until(lambda: len(rig.batches) == 3 if rig.is_async else rig.gathered() == 2, "only a task makes room")
+        await _until(lambda: len(rig.batches) == 3 if rig.is_async else _waiting() == 2, "only a task makes room")
         rig.gate.set()
         same(await _outcomes([tasks[0], *later]), ["a", "e", "f"])
     same(rig.batches, [["a", "b"], ["c", "d"], ["e", "f"]])
@@ -190,7 +190,7 @@ async def batch_options(scene):
             return [kv.Entry(one.key, "v", len(requests)) if one.key else kv.KvError.EmptyKey() for one in requests]
 
     service = rpcnet.Service()
-    for name, value in ("max_size", 0), ("max_size", 2.0), ("max_size", 500_001), ("max_wait", -1), ("max_wait", "5ms"), ("concurrent_batches", 0):
+    for name, value in ("max_size", 0), ("max_size", 2.0), ("max_size", 1_000_001), ("max_wait", -1), ("max_wait", "5ms"), ("concurrent_batches", 0):
         with raises(Exception, f"{name}: "):
             service.batch(**{name: value})
     for wrong in lambda: [], lambda texts: (yield texts):

@@ -1,5 +1,5 @@
-/* lib/rpc/drain.c */
-#include "rpc/drain.h"
+/* lib/rpc/flow/drain.c */
+#include "rpc/flow/drain.h"
 
 #include <string.h>
 

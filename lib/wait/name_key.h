@@ -1,4 +1,4 @@
-/* lib/util/name_key.h: a quick keyed hash of a method's name. */
+/* lib/wait/name_key.h: a quick keyed hash of a method's name. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>

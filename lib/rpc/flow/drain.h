@@ -1,4 +1,4 @@
-/* lib/rpc/drain.h: a draining server admits the calls with RN_TRAIT_LAST_RESORT that
+/* lib/rpc/flow/drain.h: a draining server admits the calls with RN_TRAIT_LAST_RESORT that
  * wait/last_resort.h allows. */
 #pragma once
 #include <stdint.h>
@@ -24,6 +24,7 @@ struct rn_drain_state {
   struct rn_timer look;
 };
 
+/* The drain counts the holder's calls. There are at most RN_DRAIN_HOLDERS. */
 void rn_rpc_server_add_holder(struct rn_rpc_server *v, struct rn_drain_holder holder);
 /* Follows rn_rpc_server_drain. The drain ends after left_ns at the latest; 0 admits no call. */
 void rn_rpc_server_drain_within(struct rn_rpc_server *v, uint64_t left_ns);

@@ -1,12 +1,12 @@
-/* sdk/client/marking.c */
-#include "client/marking.h"
+/* sdk/client/marks/marking.c */
+#include "client/marks/marking.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/cluster/cluster.h"
-#include "client/inquiry.h"
-#include "util/name_key.h"
+#include "client/marks/inquiry.h"
+#include "wait/name_key.h"
 #include "wait/marks.h"
 
 #define SEED       UINT64_C(0x9e3779b97f4a7c15) /* the names are the program's own */
