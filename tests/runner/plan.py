@@ -136,6 +136,7 @@ SYSTEM = [
     system("guard.sh", 55, pace=Pace.COMPUTES),
     system("hardened.py", 40, pace=Pace.COMPUTES),
     system("healthy_calls.py --seed 18", 12, "build/clang"),
+    system("isolation.py --jobs 2", 25, "build/clang"),
     system("history.py", 35, "build/clang"),
     system("inspect.sh", 25),
     system("jobs.py", 20, "build/clang"),
