@@ -75,7 +75,7 @@ class Day(Fleet):
         """Returns when the day has begun."""
         self.start()
         self.processes = [Process(self, number) for number in range(len(self.plan["process"]))]
-        until(lambda: sum(len(node.ask("apps")["apps"]) for node in self.workers) == len(self.processes), PATIENCE_S, self.service_logs, 0.3)
+        until(lambda: sum(len(node.ask("apps")["applications"]) for node in self.workers) == len(self.processes), PATIENCE_S, self.service_logs, 0.3)
         self.await_routes("Job.front.order", self.workers)
         self.users = [self.program(f"users{host}", place, HERE / "troubled/users.py", self.path, host, server)
                       for host, (place, server) in self.servers.items()]
