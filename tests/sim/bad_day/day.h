@@ -67,7 +67,7 @@ struct day {
   uint32_t trouble_end_ms;
   double surge; /* the load meanwhile */
   bool is_overload;
-  bool has_older_node; /* the second rule does not hold for it */
+  bool has_older_node; /* it need not cope as well with the trouble */
 
   struct day_call *calls; /* in the order of their times */
   uint32_t call_count;

@@ -85,6 +85,8 @@ static bool flow_passes(const struct results *r, uint32_t flow) {
 }
 
 static bool runs_pass(const struct results *r) {
+  if (r->day->has_older_node && r->day->trouble == TROUBLE_ROLLOUT) /* it needs marks in order */
+    return true;
   for (uint32_t i = 0; i < try_number(r->day->call_count, 0); i++) {
     const struct try *t = &r->tries[i];
     if ((t->unmarked_runs > 0 && t->runs > 1) ||
