@@ -145,7 +145,7 @@ def codec_programs(work: Path) -> Any:
     definition = sources / "catalog.rpc.rs"
     types = definition.read_text(encoding="utf-8").split("\n", 1)[1].split("#[rpcnet::service]")[0]
     (work / "main.rs").write_text((sources / "crates.rs").read_text(encoding="utf-8") + types, encoding="utf-8")
-    return side_by_side(lambda: Crate().rustc(work / "crates", work / "main.rs", "-Copt-level=3", "-Ccodegen-units=1"),
+    return side_by_side(lambda: Crate("interop-optimised").rustc(work / "crates", work / "main.rs", "-Copt-level=3", "-Ccodegen-units=1"),
                         lambda: cc(work / "ours", [], "-O2", "-D_DEFAULT_SOURCE", f"-I{work}", sources / "ours.c", generate(definition, work) / "types.c"))
 
 

@@ -20,7 +20,7 @@ sys.path.insert(0, str(ROOT / "tests/harness"))
 import nodes  # noqa: E402
 from command_line import RESULT_FILES  # noqa: E402
 
-PUBLISHED = "build/interop-target/release/interop-server"
+PUBLISHED = "build/interop-optimised/release/interop-server"
 GRPC = "build/peers/grpc-echo"
 GRPC_STREAM = "build/peers/grpc-stream"
 NATS = "build/peers/nats-echo"

@@ -61,8 +61,8 @@ class Crate:
 
     NAMES = ("async_trait", "bincode", "futures", "rmp_serde", "rpcnet", "serde", "serde_json", "tokio")
 
-    def __init__(self):
-        target = ROOT / "build/interop-target"
+    def __init__(self, build="interop-target"):
+        target = ROOT / "build" / build
         made = [m for m in map(json.loads, (target / "artifacts.json").read_text(encoding="utf-8").splitlines()) if m["reason"] == "compiler-artifact"]
         files = {m["target"]["name"]: m["filenames"][0] for m in made if m["target"]["name"] in self.NAMES}
         self.options = [f"-Ldependency={target}/release/deps", *(f"--extern={name}={path}" for name, path in files.items())]
