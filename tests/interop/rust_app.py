@@ -235,11 +235,13 @@ def flow_control(rig):
 @case
 def draining(rig):
     with rig.service() as process:
-        _, answers = rig.client.start("await_file", bytes(rig.work / "drained"))
+        _, answers = rig.client.start("await_file", bytes(rig.work / "drained"), timeout_ms=PATIENCE_S * 2000)
         rig.await_line("began await_file")
         process.terminate()
-        until(lambda: rig.client.call("same", timeout_ms=300).status != OK, PATIENCE_S, "new calls are not taken")
-        same(process.poll(), None)
+        until(lambda: "leaving" in rig.node.ctl("apps"), PATIENCE_S, "the drain begins")
+        late, waits = rig.client.start("same", timeout_ms=3_600_000)  # it could prolong the drain, and the next one cannot
+        same((rig.client.call("same", timeout_ms=PATIENCE_S * 500).status, waits, process.poll()), (OK, [], None))
+        rig.client.cancel(late)
         (rig.work / "drained").touch()
         same((process.wait(PATIENCE_S), until(lambda: answers, PATIENCE_S, "the answer")[0]), (0, [Answer(OK, "OK", b"there")]))
     for signals, drain_ms in (([signal.SIGINT], "50"), ([signal.SIGTERM, signal.SIGINT], "600000")):

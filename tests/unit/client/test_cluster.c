@@ -549,6 +549,7 @@ static void all_idempotent_calls_of_a_dead_worker_are_retried(void **state) {
   list(w->directors[0], 1);
   struct rpcnet_client *cl = open_with(1, 1, NULL);
   rpcnet_client_start(cl, "sleep", &long_ms, 8, 0, on_unmarked, NULL);
+  AWAIT(server_calls(w->workers[0]) == 1); /* its first attempt is refused for want of a mark */
   rpcnet_client_idempotent(cl, "sleep");
   for (uint32_t i = 0; i < 200; i++)
     rpcnet_client_start(cl, "sleep", &long_ms, 8, 0, on_answer, NULL);
