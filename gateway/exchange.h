@@ -68,15 +68,15 @@ struct rn_gw_exchange {
   struct rn_gw_buffer in;
   struct rn_gw_buffer decoded; /* the first message of `in`, inflated or converted */
   bool is_decoded, input_ended, input_lost;
-  bool is_taken;      /* the call has taken a message */
-  bool is_blocked;    /* the stream has had no room for that message */
+  uint8_t method_cell; /* in rn_gw_uploads.method_bytes */
+  bool is_taken;       /* the call has taken a message */
+  bool is_blocked;     /* the stream has had no room for that message */
   uint64_t resume_ns; /* until then it waits to be inflated, or for its next step; 0: it does not */
   bool is_deaf;       /* the server takes no more items */
   size_t owed;        /* bytes for which the client has got no credit */
   size_t need; /* the length of the message that is coming, with its envelope; 0: not known */
   uint64_t awaited_ns, awaited_from;   /* when that began, and conn->received then; 0: none is */
   size_t wanted_bytes, admitted_bytes; /* uploads.h */
-  uint8_t method_cell;                 /* in rn_gw_uploads.method_bytes */
   struct rn_gw_flow flow;
 
   struct rn_gw_upstream *upstream;

@@ -156,15 +156,15 @@ void record_remove(struct rn_bal *b, const struct record *r) {
 static void mark(uint64_t *bits, uint32_t idx) { bits[idx / 64] |= (uint64_t)1 << (idx % 64); }
 
 /* lacking: how many workers lack the method. */
-static void end_ejection_if_due(struct rn_bal *b, struct method *m, struct record *r,
-                                uint32_t lacking, uint64_t now_ns) {
+static void end_ejection_if_due(struct rn_bal *b, struct method *m, struct item *it,
+                                struct record *r, uint32_t lacking, uint64_t now_ns) {
   struct rn_outlier *o = &r->track.outlier;
   if (o->state == RN_OUTLIER_OUT && r->lacks && now_ns >= r->used_ns + LACK_LEAST_NS &&
       m->picks - r->method_picks >= (uint64_t)LACK_PICKS * lacking)
     o->until_ns = now_ns;
   rn_outlier_due(o, now_ns);
   if (o->probe_out && now_ns >= o->until_ns && r->probe_has_begun)
-    method_probe_lasted(b, m, r, now_ns);
+    method_probe_lasted(b, m, it, r, now_ns);
   else if (o->probe_out && now_ns >= o->until_ns)
     rn_outlier_probe_lost(o);
   if (rn_outlier_lets_in(o))
@@ -196,7 +196,7 @@ void method_survey(struct rn_bal *b, struct method *m, uint64_t now_ns) {
     struct record *r = record_find(b, m, &b->items[i]);
     if (r == NULL || r->track.outlier.state == RN_OUTLIER_IN)
       continue;
-    end_ejection_if_due(b, m, r, lacking, now_ns);
+    end_ejection_if_due(b, m, &b->items[i], r, lacking, now_ns);
     if (r->track.outlier.state == RN_OUTLIER_IN)
       continue;
     mark(r->lacks ? m->lacking : m->failing, i);

@@ -115,9 +115,9 @@ static void judge_probe(const struct answer *a, bool error) {
     readmit(a);
 }
 
-void method_probe_lasted(struct rn_bal *b, struct method *m, struct record *r, uint64_t now_ns) {
-  r->blocked_ns = 0; /* that needs the worker's item */
-  judge_probe(&(struct answer){ .b = b, .m = m, .r = r, .now_ns = now_ns }, false);
+void method_probe_lasted(struct rn_bal *b, struct method *m, struct item *it, struct record *r,
+                         uint64_t now_ns) {
+  judge_probe(&(struct answer){ .b = b, .it = it, .m = m, .r = r, .now_ns = now_ns }, false);
 }
 
 /* ---- answers ---- */

@@ -92,7 +92,8 @@ void method_silent(struct rn_bal *b, struct rn_bal_ticket *t, uint64_t now_ns);
  * further silences that would lead to that. */
 void method_reconsider(struct rn_bal *b, const struct rn_bal_ticket *t, uint64_t now_ns);
 /* The probe of r is a stream that has lasted long enough to count as a result. */
-void method_probe_lasted(struct rn_bal *b, struct method *m, struct record *r, uint64_t now_ns);
+void method_probe_lasted(struct rn_bal *b, struct method *m, struct item *it, struct record *r,
+                         uint64_t now_ns);
 /* The probe of t ended without an answer. */
 void method_probe_lost(struct rn_bal *b, const struct item *it, const struct rn_bal_ticket *t,
                        uint64_t now_ns);

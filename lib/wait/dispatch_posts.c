@@ -177,6 +177,7 @@ static void yield_once(struct rn_post *post, const struct rn_dispatch_job *job, 
 
 static bool has_other_worker(const struct rn_line *l, const struct rn_post *except) {
   for (const struct rn_list *n = l->posts.next; n != &l->posts; n = n->next) {
+    RN_ASSERT(n != NULL);
     const struct rn_post *post = RN_LIST_ENTRY(n, struct rn_post, node);
     if (post != except && !post->has_failed)
       return true;

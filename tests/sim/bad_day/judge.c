@@ -108,8 +108,8 @@ static bool goodput_passes(const struct results *r) {
          ": %s, %s, jobs of %u ms, %.1f times the capacity: %u %% of the oracle's %u\n",
          d->plan.seed, day_method_name(SERVICE_BACK, d->flows[0].method),
          day_patience_name(d->flows[0].patience), d->services[SERVICE_BACK].job_ms, d->surge,
-         100 * n.ours / n.ideal, n.ideal);
-  return 10 * n.ours >= 9 * n.ideal;
+         n.ideal > 0 ? 100 * n.ours / n.ideal : 0, n.ideal);
+  return n.ideal > 0 && 10 * n.ours >= 9 * n.ideal;
 }
 
 bool day_judge(const struct day *d, const struct try *tries) {
