@@ -49,11 +49,14 @@ uint32_t rn_worker_drain_s(const struct rn_tags *t) {
   return get(t, RN_DRAIN_TAG, &v) && read_number(v, UINT16_MAX, &seconds) ? seconds : 0;
 }
 
-struct rn_offer rn_worker_offer(const struct rn_tags *t) {
+static struct rn_offer offer_in(const struct rn_tags *t, const char *key) {
   struct rn_bin_str v = { "", 0 };
-  (void)get(t, RN_OFFER_TAG, &v);
+  (void)get(t, key, &v);
   return rn_offer_read(v.p, v.len);
 }
+
+struct rn_offer rn_worker_offer(const struct rn_tags *t) { return offer_in(t, RN_OFFER_TAG); }
+struct rn_offer rn_worker_leaving(const struct rn_tags *t) { return offer_in(t, RN_LEAVING_TAG); }
 
 uint32_t rn_worker_digest(const struct rn_tags *t) {
   static const char digits[16] = { '0', '1', '2', '3', '4', '5', '6', '7',

@@ -36,6 +36,9 @@ uint32_t rn_worker_drain_s(const struct rn_tags *t);
 /* What the tag RN_OFFER_TAG says; all zeros without it. */
 struct rn_offer rn_worker_offer(const struct rn_tags *t);
 
+/* The same for RN_LEAVING_TAG. */
+struct rn_offer rn_worker_leaving(const struct rn_tags *t);
+
 /* The number of RN_DIGEST_TAG; 0 without it, or if it is no such number. */
 uint32_t rn_worker_digest(const struct rn_tags *t);
 

@@ -300,7 +300,7 @@ static void take_plain(struct rn_gw_conn *c, const uint8_t *data, size_t len) {
     }
     c->protocol = p;
     p->input(c, c->first, sizeof(c->first));
-    if (c->loop->drains)
+    if (c->drains)
       rn_gw_conn_drain(c);
   }
   if (len > 0 && !c->doomed)
@@ -411,6 +411,7 @@ static void on_grace_over(struct rn_timer *t) {
 }
 
 void rn_gw_conn_drain(struct rn_gw_conn *c) {
+  c->drains = true;
   rn_wheel_set(&c->loop->wheel, &c->drain_timer, rn_gw_now(c->loop) + GRACE_NS);
   if (c->protocol != NULL)
     c->protocol->drain(c, false);

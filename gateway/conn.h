@@ -67,6 +67,7 @@ struct rn_gw_conn {
   struct rn_identity *identity; /* of its certificate; NULL: it has none */
   bool monitors;                /* it came to --http */
   bool on_loopback, shook;
+  bool drains;    /* it has been told to leave */
   bool paused;    /* the protocol wants no input now */
   bool finishing; /* it ends when all is sent */
   bool lingers;   /* all is sent */

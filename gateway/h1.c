@@ -193,7 +193,7 @@ static void respond(struct rn_gw_exchange *x, uint16_t status, const char *heade
   struct rn_gw_conn *c = x->conn;
   struct h1 *h = h1_of(c);
   char line[64];
-  h->keeps = h->keeps && h->complete && !c->loop->drains;
+  h->keeps = h->keeps && h->complete && !c->drains;
   h->chunked = !x->ended && !h->is_old;
   snprintf(line, sizeof(line), VERSION "%u %s\r\n", status, status == 200 ? "OK" : "");
   put_text(c, line);

@@ -117,7 +117,7 @@ static int on_frame(nghttp2_session *s, const nghttp2_frame *f, void *user) {
     c->awaits_settings = false;
   }
   /* Each request that was sent before the first GOAWAY has come by now. */
-  if (f->hd.type == NGHTTP2_PING && (f->hd.flags & NGHTTP2_FLAG_ACK) != 0 && c->loop->drains)
+  if (f->hd.type == NGHTTP2_PING && (f->hd.flags & NGHTTP2_FLAG_ACK) != 0 && c->drains)
     say_last(c);
   struct rn_gw_exchange *x = f->hd.type == NGHTTP2_HEADERS || f->hd.type == NGHTTP2_DATA
                                  ? exchange_of(s, f->hd.stream_id)

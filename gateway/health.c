@@ -30,7 +30,8 @@ static void ready_page(struct rn_gw_exchange *x) {
     rn_gw_exchange_await_catalog(x);
     return;
   }
-  const char *trouble = x->loop->drains ? "the gateway drains\n" : x->loop->catalog.ready.trouble;
+  const char *trouble =
+      rn_gw_drains(x->loop) ? "the gateway drains\n" : x->loop->catalog.ready.trouble;
   text_page(x, trouble != NULL ? 503 : 200, trouble != NULL ? trouble : "ready\n");
 }
 
@@ -108,7 +109,7 @@ static void tell(struct rn_gw_exchange *x, enum rn_gw_health status) {
     rn_gw_answer_unary(x, &a);
   else if (status != x->health_told)
     rn_gw_answer_item(x, &a);
-  if (x->state != RN_GW_OVER && x->loop->drains)
+  if (x->state != RN_GW_OVER && rn_gw_drains(x->loop))
     rn_gw_answer_end(x, &a);
   x->health_told = status;
   x->health_heard = RN_GW_UNTOLD;
@@ -159,8 +160,8 @@ static void check(struct rn_gw_exchange *x) {
   struct rn_gw_loop *l = x->loop;
   const bool has_ready = rn_gw_catalog_has_ready(l, x->fresh_ns);
   const bool has_list = rn_gw_catalog_has_list(l, x->fresh_ns);
-  const bool is_down = l->drains || (has_ready ? l->catalog.ready.trouble != NULL
-                                               : has_list && l->catalog.is_unreached);
+  const bool is_down = rn_gw_drains(l) || (has_ready ? l->catalog.ready.trouble != NULL
+                                                     : has_list && l->catalog.is_unreached);
   if (!is_down && !(has_ready && has_list)) {
     rn_gw_exchange_await_catalog(x);
     return;

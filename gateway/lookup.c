@@ -40,7 +40,7 @@ static void choose_kind(struct rn_gw_exchange *x, const struct rn_gw_found *m) {
   x->streams = x->form->protocol == RN_HTTP_STREAM || x->sends_events || only_streams;
   x->keeps = x->is_health || x->form->codec == RN_HTTP_JSON;
   x->fresh_ns = x->since_ns - RN_GW_FRESH_NS;
-  if (fits(x, m))
+  if (fits(x, m) && rn_gw_drain_admits(x))
     x->state = x->streams && !x->is_health ? RN_GW_OPEN : RN_GW_GATHER;
 }
 

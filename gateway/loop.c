@@ -21,11 +21,6 @@
 #define ORDERS      64u          /* of one turn. Each needs a slot before its victim is freed */
 #define SMALL_BYTES (256u << 10) /* a connection with no more than this may use the reserve */
 #define SMALL_CALLS 8u
-#define FAREWELL_NS (RN_NS_PER_S / 2) /* to send the errors of calls that a drain has cut off */
-
-#define EACH_CONN(c, l)                                                                            \
-  for (struct rn_gw_conn * (c) = RN_LIST_ENTRY((l)->conns.next, struct rn_gw_conn, node);          \
-       &(c)->node != &(l)->conns; (c) = RN_LIST_ENTRY((c)->node.next, struct rn_gw_conn, node))
 
 /* ---- shares ---- */
 
@@ -37,7 +32,7 @@ static bool end_caller_for(const struct rn_gw_conn *needy) {
   uint64_t found_rank = 0;
   if (l->calls->used < l->calls->total || least > l->calls->used)
     return false;
-  EACH_CONN(c, l) {
+  RN_GW_EACH_CONN(c, l) {
     const uint64_t held = l->calls->held[c->slot], count = l->calls_of_host[c->cell];
     if (!c->doomed && held > 0 && count >= least && (count << 32 | held) > found_rank) {
       found = c;
@@ -68,7 +63,7 @@ void rn_gw_loop_give_call(struct rn_gw_conn *c) {
 static struct rn_gw_conn *victim_for(struct rn_gw_loop *l, uint32_t cell) {
   struct rn_gw_conn *found = NULL;
   uint64_t found_rank = 0;
-  EACH_CONN(c, l) {
+  RN_GW_EACH_CONN(c, l) {
     const bool idle = rn_list_empty(&c->exchanges);
     const uint64_t count = l->of_host[c->cell], rank = 2 * count + idle;
     if (!c->doomed && count >= (idle ? l->of_host[cell] : 2 * (l->of_host[cell] + 1)) &&
@@ -104,29 +99,6 @@ static void admit(struct rn_gw_loop *l, const struct rn_gw_order *o) {
   l->offered--;
 }
 
-/* ---- the drain ---- */
-
-static void on_farewell_over(struct rn_timer *t) {
-  struct rn_gw_loop *l = RN_LIST_ENTRY(t, struct rn_gw_loop, drain_timer);
-  EACH_CONN(c, l) rn_gw_conn_doom(c);
-}
-
-static void on_drain_over(struct rn_timer *t) {
-  struct rn_gw_loop *l = RN_LIST_ENTRY(t, struct rn_gw_loop, drain_timer);
-  EACH_CONN(c, l) {
-    for (struct rn_list *n = c->exchanges.next; n != &c->exchanges; n = n->next)
-      rn_gw_exchange_cut_off(RN_LIST_ENTRY(n, struct rn_gw_exchange, conn_node));
-  }
-  rn_timer_init(t, on_farewell_over);
-  rn_wheel_set(&l->wheel, t, rn_gw_now(l) + FAREWELL_NS);
-}
-
-static void begin_drain(struct rn_gw_loop *l) {
-  l->drains = true;
-  rn_wheel_set(&l->wheel, &l->drain_timer, rn_gw_now(l) + l->options->drain_ns);
-  EACH_CONN(c, l) rn_gw_conn_drain(c);
-}
-
 /* ---- orders ---- */
 
 void rn_gw_loop_order(struct rn_gw_loop *l, const struct rn_gw_order *order) {
@@ -141,8 +113,10 @@ static void on_orders(struct rn_gw_watch *w, uint32_t events) {
   const ssize_t got = read(l->orders[0], orders, sizeof(orders));
   (void)events;
   for (size_t i = 0; got > 0 && i < (size_t)got / sizeof(orders[0]); i++) {
-    if (orders[i].kind == RN_GW_ORDER_DRAIN)
-      begin_drain(l);
+    if (orders[i].kind == RN_GW_ORDER_STAY)
+      rn_gw_drain_stay(l, orders[i].cells);
+    else if (orders[i].kind == RN_GW_ORDER_DRAIN)
+      rn_gw_drain_finish(l);
     else if (orders[i].kind != RN_GW_ORDER_RELOAD)
       admit(l, &orders[i]);
     else if (!rn_gw_upstream_add(l, orders[i].client))
@@ -250,7 +224,7 @@ void *rn_gw_loop_run(void *loop) {
   struct rn_gw_loop *l = loop;
   if (l->options->dev_fds == 0)
     rn_gw_catalog_refresh(l); /* so that the log tells at once of a server that cannot be used */
-  while (!l->drains || !rn_list_empty(&l->conns))
+  while (l->drain.phase != RN_GW_DRAINS || !rn_list_empty(&l->conns))
     turn(l);
   RN_ASSERT(l->memory->used == 0 && l->calls->used == 0);
   rn_gw_upstreams_close(l);
@@ -303,7 +277,6 @@ struct rn_gw_loop *rn_gw_loop_new(const struct rn_gw_options *o, struct rn_gw_me
   l->ended = ended;
   l->order_watch.on_event = on_orders;
   rn_wheel_init(&l->wheel, rn_sys_now_ns());
-  rn_timer_init(&l->drain_timer, on_drain_over);
   struct rn_list *const lists[] = { &l->conns,    &l->dirty,     &l->doomed,
                                     &l->runnable, &l->upstreams, &l->uploads.held };
   for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)

@@ -1,5 +1,5 @@
 /* gateway/loop.h: one thread of the gateway, with its connections and its client.
- * Threads share nothing but the options and their metrics.
+ * Threads share nothing but the options, their metrics, and the horizons of a drain.
  *
  *   client --> conn --> h1, h2 --> exchange --> upstream --> server
  *
@@ -15,6 +15,7 @@
 #include "gateway/budget.h"
 #include "gateway/catalog.h"
 #include "gateway/crowd.h"
+#include "gateway/drain.h"
 #include "gateway/metrics.h"
 #include "gateway/options.h"
 #include "gateway/uploads.h"
@@ -37,11 +38,18 @@ struct rn_gw_watch {
 
 /* From the main thread to a loop. */
 struct rn_gw_order {
-  enum { RN_GW_ORDER_SERVE, RN_GW_ORDER_MONITOR, RN_GW_ORDER_RELOAD, RN_GW_ORDER_DRAIN } kind;
-  int fd;                       /* SERVE, MONITOR: a connection */
-  struct rn_addr peer;          /* its other end */
-  SSL *ssl;                     /* SERVE; may be NULL */
-  struct rpcnet_client *client; /* RELOAD: for later calls */
+  enum {
+    RN_GW_ORDER_SERVE,
+    RN_GW_ORDER_MONITOR,
+    RN_GW_ORDER_RELOAD,
+    RN_GW_ORDER_STAY,
+    RN_GW_ORDER_DRAIN
+  } kind;
+  int fd;                        /* SERVE, MONITOR: a connection */
+  struct rn_addr peer;           /* its other end */
+  SSL *ssl;                      /* SERVE; may be NULL */
+  struct rpcnet_client *client;  /* RELOAD: for later calls */
+  struct rn_horizon_cell *cells; /* STAY */
 };
 
 struct rn_gw_loop {
@@ -54,8 +62,7 @@ struct rn_gw_loop {
   _Atomic uint32_t offered; /* connections, with those that are still on their way */
   struct rn_gw_watch order_watch;
   struct rn_wheel wheel;
-  bool drains;
-  struct rn_timer drain_timer;
+  struct rn_gw_drain drain;
   struct rn_tick tick;
   uint64_t tick_end_ns; /* until then only the server wakes the loop */
   bool has_bulk;        /* this turn may have left input unread, so no tick follows */
@@ -89,6 +96,10 @@ struct rn_gw_loop {
   char scratch[RN_HTTP_RESPONSE_BYTES];
 };
 
+#define RN_GW_EACH_CONN(c, l)                                                                      \
+  for (struct rn_gw_conn * (c) = RN_LIST_ENTRY((l)->conns.next, struct rn_gw_conn, node);          \
+       &(c)->node != &(l)->conns; (c) = RN_LIST_ENTRY((c)->node.next, struct rn_gw_conn, node))
+
 /* Takes over the client. NULL with errno. The loop lasts as long as the process. */
 struct rn_gw_loop *rn_gw_loop_new(const struct rn_gw_options *o, struct rn_gw_metrics *all,
                                   size_t idx, struct rpcnet_client *client, int ended);
@@ -100,6 +111,10 @@ void rn_gw_loop_order(struct rn_gw_loop *l, const struct rn_gw_order *order);
 /* Counts a call of this connection. False: it may have no more. */
 bool rn_gw_loop_take_call(struct rn_gw_conn *c);
 void rn_gw_loop_give_call(struct rn_gw_conn *c);
+
+static inline bool rn_gw_drains(const struct rn_gw_loop *l) {
+  return l->drain.phase != RN_GW_SERVES;
+}
 
 static inline uint64_t rn_gw_now(const struct rn_gw_loop *l) { return rn_wheel_now(&l->wheel); }
 

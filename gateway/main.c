@@ -20,6 +20,7 @@
 #include "sys/udp.h"
 #include "gateway/listen.h"
 #include "gateway/sandbox.h"
+#include "gateway/successor.h"
 #include "gateway/tls.h"
 #include "gateway/upstream.h"
 
@@ -27,6 +28,7 @@
 #define LAST_ACCEPTS  65536u
 #define SPARE_FDS     128u /* for each thread: its clients' sockets, and connections on their way */
 #define NO_FD_WAIT_MS 10
+#define STAY_MS       20                 /* between two looks at the loops that stay */
 #define LOOK_MS       1000               /* between two looks at the files */
 #define RETRY_NS      (60 * RN_NS_PER_S) /* a certificate may not be valid yet */
 #define MAPPED_FROM   (1 << 20) /* larger buffers go back to the kernel when they are freed */
@@ -40,6 +42,7 @@ struct gateway {
   int signals, ended;
   struct rn_gw_loop *loops[RN_GW_THREADS_MOST];
   struct rn_gw_metrics metrics[RN_GW_THREADS_MOST + 1];
+  struct rn_horizon_cell horizons[RN_GW_THREADS_MOST];
 };
 
 static void count(struct gateway *g, enum rn_gw_metric which) {
@@ -134,36 +137,99 @@ static uint32_t next_signal(const struct gateway *g) {
   return read(g->signals, &info, sizeof(info)) == sizeof(info) ? info.ssi_signo : 0;
 }
 
-static void serve(struct gateway *g) {
+/* Waits up to wait_ms for a connection or a signal. Returns the signal, or 0. */
+static uint32_t await_event(const struct gateway *g, int wait_ms, bool *has_connection) {
   const size_t sockets = g->listeners.count;
-  struct pollfd fds[sizeof(g->listeners.of) / sizeof(g->listeners.of[0]) + 1];
+  struct pollfd fds[(sizeof(g->listeners.of) / sizeof(g->listeners.of[0])) + 1];
   for (size_t i = 0; i <= sockets; i++)
     fds[i] = (struct pollfd){ i < sockets ? g->listeners.of[i].fd : g->signals, POLLIN, 0 };
+  const int count = poll(fds, sockets + 1, wait_ms);
+  const bool has_signal = count > 0 && fds[sockets].revents != 0;
+  *has_connection = count > (has_signal ? 1 : 0);
+  return has_signal ? next_signal(g) : 0;
+}
+
+static void accept_all(struct gateway *g) {
+  for (size_t i = 0; i < g->listeners.count; i++)
+    accept_some(g, &g->listeners.of[i], ACCEPTS);
+}
+
+static void serve(struct gateway *g) {
   for (uint32_t signo = 0; signo != SIGTERM && signo != SIGINT;) {
+    bool has_connection;
     look_at_files(g);
-    if (poll(fds, sockets + 1, LOOK_MS) <= 0)
-      continue;
-    for (size_t i = 0; i < sockets; i++) {
-      if (fds[i].revents != 0)
-        accept_some(g, &g->listeners.of[i], ACCEPTS);
-    }
-    signo = fds[sockets].revents != 0 ? next_signal(g) : 0;
+    signo = await_event(g, LOOK_MS, &has_connection);
+    if (has_connection)
+      accept_all(g);
     if (signo == SIGHUP)
       reload(g);
   }
 }
 
+/* ---- the drain ---- */
+
+static void order_all(struct gateway *g, struct rn_gw_order order) {
+  for (size_t i = 0; i < g->options.threads; i++)
+    rn_gw_loop_order(g->loops[i], &order);
+}
+
+/* spares_own: those stay that no successor can inherit, and that take calls. */
+static void close_listeners(struct gateway *g, bool spares_own) {
+  size_t kept = 0;
+  for (size_t i = 0; i < g->listeners.count; i++) {
+    const struct rn_gw_listener l = g->listeners.of[i];
+    if (spares_own && !l.is_inherited && !l.monitors) {
+      g->listeners.of[kept++] = l;
+      continue;
+    }
+    accept_some(g, &l, l.is_inherited ? 0 : LAST_ACCEPTS); /* the close would reset these */
+    close(l.fd);
+  }
+  g->listeners.count = kept;
+}
+
+static bool loops_stay(const struct gateway *g) {
+  for (size_t i = 0; i < g->options.threads; i++) {
+    if (g->loops[i]->drain.is_closed)
+      return false;
+  }
+  return true;
+}
+
+/* Accepts connections while they have nowhere else to go. False: a further signal has come. */
+static bool stay(struct gateway *g) {
+  uint64_t asked_ns = rn_sys_now_ns();
+  order_all(g, (struct rn_gw_order){ .kind = RN_GW_ORDER_STAY, .cells = g->horizons });
+  while (loops_stay(g)) {
+    bool has_connection;
+    const uint32_t signo = await_event(g, STAY_MS, &has_connection);
+    if (signo == SIGTERM || signo == SIGINT)
+      return false;
+    if (!has_connection && rn_sys_now_ns() < asked_ns + (LOOK_MS * RN_NS_PER_MS))
+      continue;
+    if (rn_gw_has_successor(&g->listeners))
+      break;
+    asked_ns = rn_sys_now_ns();
+    accept_all(g);
+  }
+  return true;
+}
+
 /* False: a further signal has ended the wait. */
 static bool drain(struct gateway *g) {
   struct pollfd fds[] = { { g->ended, POLLIN, 0 }, { g->signals, POLLIN, 0 } };
-  for (size_t i = 0; i < g->listeners.count; i++) {
-    const struct rn_gw_listener *l = &g->listeners.of[i];
-    accept_some(g, l, l->is_inherited ? 0 : LAST_ACCEPTS); /* the close would reset these */
-    close(l->fd);
-  }
-  rn_info("draining");
+  close_listeners(g, true);
+  if (g->options.is_behind_balancer || rn_gw_has_successor(&g->listeners))
+    close_listeners(g, false);
+  rn_info("draining: waits up to %" PRIu64
+          " s for open calls, and a second SIGTERM ends them at once",
+          (uint64_t)(g->options.drain_ns / RN_NS_PER_S));
+  if (g->listeners.count > 0 && !stay(g))
+    return false;
   for (size_t i = 0; i < g->options.threads; i++)
-    rn_gw_loop_order(g->loops[i], &(struct rn_gw_order){ .kind = RN_GW_ORDER_DRAIN });
+    g->loops[i]->drain.is_closed = true;
+  close_listeners(g, false);
+  order_all(g, (struct rn_gw_order){ .kind = RN_GW_ORDER_DRAIN });
   for (uint64_t ended = 0, more; ended < g->options.threads;) {
     if (poll(fds, 2, -1) <= 0)
       continue;

@@ -49,6 +49,7 @@ enum {
   OPT_TIMEOUT,
   OPT_READ,
   OPT_DRAIN,
+  OPT_BALANCED,
   OPT_TICK,
   OPT_USER,
   OPT_LOG,
@@ -108,6 +109,8 @@ static const struct argp_option options[] = {
     "For a client that reads nothing of a complete response (default 10m)", 0 },
   { "drain-timeout", OPT_DRAIN, "DURATION", 0,
     "For open calls after SIGTERM (default 1h; 30s with the sockets of systemd)", 0 },
+  { "behind-balancer", OPT_BALANCED, NULL, 0,
+    "Clients can go to other gateways, so SIGTERM always closes the port at once", 0 },
   { 0 },
 };
 
@@ -341,6 +344,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     return 0;
   case OPT_PLAINTEXT:
     o->plaintext = true;
+    return 0;
+  case OPT_BALANCED:
+    o->is_behind_balancer = true;
     return 0;
   case OPT_LOG:
     o->log_level = log_level(state, arg);

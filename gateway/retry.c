@@ -3,8 +3,9 @@
 
 /* Of a stream. Flow control lets far less leave before a worker has accepted it. */
 #define KEPT_BYTES (1u << 20)
-/* For a description, while workers refuse the call. With their pauses these take about 10 s: a
- * director finds a redeployed service's description only when gossip has brought its offer. */
+/* For a description, while workers refuse the call. With their pauses these take about 10 s. A
+ * director of 0.1.2 finds a redeployed service's description only when gossip has brought its
+ * offer. Later ones ask the worker that has refused. */
 #define VAIN_SEARCHES 128u
 
 void rn_gw_use_types(struct rn_gw_exchange *x, struct rn_gw_types *t) {

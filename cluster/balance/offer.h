@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #define RN_OFFER_TAG        "rpcnet.methods"
+#define RN_LEAVING_TAG      "rpcnet.leaving" /* those of services that drain, and still admit calls */
 #define RN_OFFER_WORDS      4u
 #define RN_OFFER_TEXT_BYTES 43u /* six bits in each character */
 
@@ -14,6 +15,10 @@
 struct rn_offer {
   uint64_t bits[RN_OFFER_WORDS];
 };
+
+static inline bool rn_offer_is_empty(const struct rn_offer *o) {
+  return (o->bits[0] | o->bits[1] | o->bits[2] | o->bits[3]) == 0;
+}
 
 /* key: rn_bal_key of the method's name. */
 void rn_offer_add(struct rn_offer *o, uint64_t key);

@@ -149,13 +149,34 @@ bool rn_apps_are_serving(const struct rn_apps *a) {
   return false;
 }
 
+static void offer_method(struct rn_offer *o, const char *name) {
+  rn_offer_add(o, rn_bal_key(name, strlen(name)));
+}
+
+static void offer_methods_of(struct rn_offer *o, const struct rn_app *app) {
+  for (const struct rn_list *n = app->methods.next; n != &app->methods; n = n->next)
+    offer_method(o, RN_LIST_ENTRY(n, const struct rn_app_method, node)->name);
+}
+
+/* The methods of the services that drain, and still admit calls as a last resort. */
+static struct rn_offer leaving_of(const struct rn_apps *a) {
+  struct rn_offer o = { 0 };
+  for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
+    const struct rn_app *app = a->of[i];
+    if (app != NULL && app->state == RN_APP_LEFT && app->last_resort_ms != 0)
+      offer_methods_of(&o, app);
+  }
+  return o;
+}
+
 void rn_apps_settle_tags(struct rn_apps *a) {
   const struct rn_config_apps *cfg = &a->node->cfg->apps;
   const uint64_t now_ns = rn_sys_now_ns();
   char key[RN_TAG_MAX + 1], value[RN_TAG_MAX + 1];
   struct rn_bin_str k, v;
   uint16_t pos = 0;
-  if (rn_apps_are_serving(a))
+  const struct rn_offer leaving = leaving_of(a);
+  if (rn_apps_are_serving(a) || !rn_offer_is_empty(&leaving))
     a->served_ns = now_ns;
   /* The tags outlast a quick restart of the application. */
   const uint64_t kept_ns =
@@ -178,10 +199,6 @@ void rn_apps_settle_tags(struct rn_apps *a) {
 
 bool rn_apps_have_served(const struct rn_apps *a) { return a != NULL && a->served_ns != 0; }
 
-static void offer_method(struct rn_offer *o, const char *name) {
-  rn_offer_add(o, rn_bal_key(name, strlen(name)));
-}
-
 static struct rn_offer offer_of(const struct rn_apps *a) {
   struct rn_offer o = { 0 };
 #define RN_METHOD(name, kind, about_node)                                                          \
@@ -190,10 +207,8 @@ static struct rn_offer offer_of(const struct rn_apps *a) {
 #include "schema/methods.def"
   for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
     const struct rn_app *app = a->of[i];
-    if (app == NULL || app->state != RN_APP_ATTACHED)
-      continue;
-    for (const struct rn_list *n = app->methods.next; n != &app->methods; n = n->next)
-      offer_method(&o, RN_LIST_ENTRY(n, const struct rn_app_method, node)->name);
+    if (app != NULL && app->state == RN_APP_ATTACHED)
+      offer_methods_of(&o, app);
   }
   return o;
 }
@@ -225,6 +240,18 @@ static uint32_t digest_of(const struct rn_apps *a) {
   return (uint32_t)(sum >> 32U) | 1U;
 }
 
+static void settle_leaving(struct rn_apps *a, const struct rn_offer *offer, struct rn_offer said) {
+  struct rn_offer now = leaving_of(a);
+  char text[RN_OFFER_TEXT_BYTES + 1];
+  bool is_covered = true; /* by their successors, so directors need not hear of them */
+  for (size_t i = 0; i < RN_OFFER_WORDS; i++)
+    is_covered = is_covered && (now.bits[i] & ~offer->bits[i]) == 0;
+  now = is_covered ? (struct rn_offer){ 0 } : now;
+  rn_offer_write(&now, text);
+  if (memcmp(&said, &now, sizeof(now)) != 0)
+    (void)rn_membership_tag_set(a->node->gossip, RN_LEAVING_TAG, is_covered ? NULL : text);
+}
+
 void rn_apps_settle_offer(struct rn_apps *a) {
   const struct rn_config *cfg = a->node->cfg;
   const struct rn_cluster *cluster = rn_membership_cluster(a->node->gossip);
@@ -232,7 +259,7 @@ void rn_apps_settle_offer(struct rn_apps *a) {
     return;
   const struct rn_offer now = offer_of(a), none = { 0 };
   const struct rn_tags *tags = &rn_members_self(rn_cluster_members(cluster))->about->tags;
-  const struct rn_offer said = rn_worker_offer(tags);
+  const struct rn_offer said = rn_worker_offer(tags), said_leaving = rn_worker_leaving(tags);
   const uint32_t digest = digest_of(a), said_digest = rn_worker_digest(tags);
   char text[RN_OFFER_TEXT_BYTES + 1];
   if (a->served_ns == 0 && memcmp(&said, &none, sizeof(none)) == 0)
@@ -244,6 +271,7 @@ void rn_apps_settle_offer(struct rn_apps *a) {
   snprintf(text, sizeof(text), "%08x", digest);
   if (said_digest != digest)
     (void)rn_membership_tag_set(a->node->gossip, RN_DIGEST_TAG, text);
+  settle_leaving(a, &now, said_leaving);
 }
 
 void rn_apps_withdraw_tags(struct rn_node *n, const struct rn_config *before) {

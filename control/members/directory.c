@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cluster/balance/balance.h"
+#include "cluster/worker_tags.h"
 #include "control/apps/apps.h"
 #include "control/members/director_list.h"
 #include "control/node/node.h"
@@ -27,8 +28,10 @@
 #define EMPTY_NS UINT64_C(5000000000)
 /* A director that has just started, and knows no worker, turns clients away for this long. */
 #define STARTING_NS UINT64_C(3000000000)
-/* WORKER_AWAY leaves the rest of a ring to messages that matter more. */
+/* WORKER_AWAY and LEAVER leave the rest of a ring to messages that matter more. */
 #define AWAY_IN_RING 48u
+/* Between two looks for members with services that drain. */
+#define LEAVERS_NS UINT64_C(500000000)
 
 _Static_assert(RN_CONFIG_ROUTES_MAX < RN_ROUTES_MAX, "one more for get_worker");
 
@@ -46,7 +49,8 @@ struct rn_directory {
   uint64_t refresh_ns;    /* the longer pause of a large cluster, which delays no sending */
   /* Until then, an lcore is not told that a route has no workers: we may not know them yet. */
   uint64_t keep_until_ns;
-  uint64_t retry_ns; /* when lcores whose ring was full are told again; UINT64_MAX: none was */
+  uint64_t retry_ns;   /* when lcores whose ring was full are told again; UINT64_MAX: none was */
+  uint64_t leavers_ns; /* of the next look; 0: the last one has found none */
   bool unsent[RN_TOPO_LCORES_MAX][RN_ROUTES_MAX];
   /* When to log that a route has no worker. 0: the route has a worker. UINT64_MAX: already
    * logged. */
@@ -208,6 +212,29 @@ void rn_directory_await(struct rn_directory *d, const struct rn_member *member) 
   }
 }
 
+void rn_directory_leaver(struct rn_directory *d, const struct rn_member *member) {
+  const struct rn_msg_leaver m = { .key = rn_bal_key(member->about->id, member->about->id_len),
+                                   .addr = member->about->addr,
+                                   .is_whole = member->state == RN_SWIM_LEFT };
+  const struct rn_tags *tags = &member->about->tags;
+  for (uint32_t i = 0; i < d->node->topo.lcore_count; i++) {
+    if (rn_ring_used(&d->node->lcores[i].to) < AWAY_IN_RING)
+      (void)rn_node_try(d->node, i, RN_MSG_LEAVER, &m, tags, sizeof(*tags));
+  }
+}
+
+static void find_leavers(struct rn_directory *d, const struct rn_members *m, uint64_t now_ns) {
+  d->leavers_ns = 0;
+  for (uint32_t i = 0; i < rn_members_count(m); i++) {
+    const struct rn_member *member = rn_members_at(m, i);
+    const struct rn_offer leaving = rn_worker_leaving(&member->about->tags);
+    if (member->state == RN_SWIM_ALIVE && !rn_offer_is_empty(&leaving)) {
+      rn_directory_leaver(d, member);
+      d->leavers_ns = now_ns + LEAVERS_NS;
+    }
+  }
+}
+
 static void await_absent(struct rn_directory *d, const struct rn_members *m) {
   d->is_fresh = false;
   for (uint32_t i = 0; i < rn_members_count(m); i++) {
@@ -302,6 +329,8 @@ void rn_directory_tick(struct rn_directory *d, const struct rn_members *m, uint6
     d->starting_until_ns = 0;
     d->changed = true;
   }
+  if (d->leavers_ns != 0 ? now_ns >= d->leavers_ns : d->changed && now_ns >= d->refresh_ns)
+    find_leavers(d, m, now_ns);
   if (d->changed && now_ns >= d->refresh_ns) {
     d->changed = false;
     d->not_before_ns = now_ns + REFRESH_NS;
@@ -340,6 +369,8 @@ uint64_t rn_directory_next_ns(const struct rn_directory *d) {
   at = at < report_ns ? at : report_ns;
   if (d->starting_until_ns != 0 && d->starting_until_ns < at)
     at = d->starting_until_ns;
+  if (d->leavers_ns != 0 && d->leavers_ns < at)
+    at = d->leavers_ns;
   return at < d->not_before_ns ? d->not_before_ns : at;
 }
 

@@ -36,6 +36,8 @@ void rn_directory_announce(struct rn_directory *d, struct rn_cluster *c);
 void rn_directory_changed(struct rn_directory *d);
 /* Lets director.grace begin anew for the methods of a member that has left or failed. */
 void rn_directory_await(struct rn_directory *d, const struct rn_member *member);
+/* Lets calls that no other worker serves go to a member that drains, or whose services do. */
+void rn_directory_leaver(struct rn_directory *d, const struct rn_member *member);
 /* Call it when the lcores begin to serve: all snapshots are sent to them. The lcores may still use
  * the snapshots of the previous control process. They keep those for hold_ns, while we learn the
  * members. For a route without a known worker, they keep them ten times as long. hold_ns is 0 if

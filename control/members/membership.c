@@ -246,8 +246,10 @@ static void on_event(void *app, enum rn_cluster_event_type type, const struct rn
 
 static void on_lingers(void *app, const struct rn_member *member) {
   const struct rn_membership *g = app;
-  if (g->directory != NULL && is_serving(g))
-    rn_directory_await(g->directory, member);
+  if (g->directory == NULL || !is_serving(g))
+    return;
+  rn_directory_await(g->directory, member);
+  rn_directory_leaver(g->directory, member);
 }
 
 static const struct rn_cluster_io io = {

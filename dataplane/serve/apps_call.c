@@ -190,7 +190,8 @@ void apps_call_given_back(struct apps *a, struct app_call *c, bool may_have_run,
 static bool lacks_mark(const struct app_call *c) {
   const struct app_method *m = c->method;
   return c->needs_mark && !m->handler.is_idempotent && (m->desk.runners & m->idempotent) == 0 &&
-         (m->desk.runners != 0 || !c->entry.no_queue);
+         (m->desk.runners != 0 || !c->entry.no_queue ||
+          (rn_call_traits(c->rpc) & RN_TRAIT_LAST_RESORT) != 0);
 }
 
 static __attribute__((noinline)) void refuse_unmarked(struct apps *a, struct app_call *c) {
@@ -225,6 +226,8 @@ static void on_admit(struct rn_call *rpc, bool is_whole) {
     refuse_unmarked(a, c);
     return;
   }
+  if ((traits & RN_TRAIT_LAST_RESORT) != 0 && e->no_queue)
+    apps_drain_keep(a, c);
   if (rn_outcomes_has_news(&a->outcomes))
     apps_outliers_hear(a);
   const enum rn_verdict verdict = rn_admission_call(&a->admission, e);

@@ -85,6 +85,11 @@ uint64_t apps_drain_last_resorts(void *ctx, const struct rn_entry *e) {
   return admitting;
 }
 
+void apps_drain_keep(struct apps *a, struct app_call *c) {
+  c->entry.no_queue = false;
+  c->entry.no_queue = c->method->desk.runners == 0 && apps_drain_last_resorts(a, &c->entry) == 0;
+}
+
 void apps_drain_reset(struct apps *a, const struct attached *app) {
   atomic_store(&a->horizons[a->env->lcore_idx].of[app->idx].at_ns, 0);
 }

@@ -67,9 +67,7 @@ static const char *pattern_for(const struct describe *d, const char *method, siz
 
 /* ---- whom to ask ---- */
 
-static bool has_offer(const struct rn_bal_worker *w) {
-  return memcmp(&w->offer, &(struct rn_offer){ 0 }, sizeof(w->offer)) != 0;
-}
+static bool has_offer(const struct rn_bal_worker *w) { return !rn_offer_is_empty(&w->offer); }
 
 /* Workers of version 0.1.2 have no digest, and their filter may hide a difference. */
 static bool are_alike(const struct rn_bal_worker *a, const struct rn_bal_worker *b) {
@@ -111,6 +109,16 @@ static void choose(struct describe *d, uint32_t place, uint64_t method_key, uint
     if ((method_key == 0 || !rn_offer_lacks(&w->offer, method_key)) &&
         !stand_for(taken, count, w, alike))
       taken[count++] = d->chosen[d->chosen_count++] = w;
+  }
+}
+
+static void choose_refusers(struct describe *d, uint32_t place) {
+  const struct rn_worker_set *set = rn_worker_set(rn_director_bal(d->director, place));
+  for (uint32_t i = 0; i < RN_PROXY_REFUSERS && d->chosen_count < ASKED_MOST; i++) {
+    const struct rn_bal_worker *w = worker_in(set, rn_proxy_refusers(d->proxy)[i]);
+    if (w != NULL && rn_pool_ready(rn_proxy_pool(d->proxy), &w->addr) > 0 &&
+        !stand_for(d->chosen, d->chosen_count, w, UINT32_MAX))
+      d->chosen[d->chosen_count++] = w;
   }
 }
 
@@ -347,6 +355,8 @@ static void ask_about(struct describe *d, struct rn_call *c, const char *method,
   /* A service takes calls before gossip tells of it. */
   if (!is_announced && !has_gone && !d->is_for_mark)
     choose(d, place, 0, ASKED_ALIKE);
+  if (rn_rpc_schema(c) != 0)
+    choose_refusers(d, place);
   if (d->is_for_mark && rn_director_cfg(d->director, place, false)->idempotent)
     rn_call_reply(c, RN_MARK_ROUTE, strlen(RN_MARK_ROUTE));
   else if (d->chosen_count > 0)

@@ -3,6 +3,7 @@
 
 #include "cluster/balance/budget.h"
 #include "cluster/balance/hedge.h"
+#include "cluster/balance/leavers.h"
 #include "dataplane/serve/upstream.h"
 #include "dataplane/serve/worker_meters.h"
 #include "dataplane/trace.h"
@@ -43,6 +44,7 @@ struct slot {
   bool mute;          /* the worker has sent no answer and no item */
   bool timed_out;     /* the worker's answer says only that the call's time is over */
   bool streaming;
+  bool to_leaver; /* the balancer knows nothing of it: the ticket has only its key and its time */
 };
 
 struct route {
@@ -70,6 +72,8 @@ struct rn_proxy {
   uint64_t refreshed_ns;
   struct rn_outcomes outcomes; /* `scope` is a route's place */
   uint64_t name_seed;
+  struct rn_leavers leavers;
+  uint64_t refusers[RN_PROXY_REFUSERS]; /* the newest first */
 };
 
 /* ---- slots ---- */
@@ -219,6 +223,7 @@ static int pick(struct rn_proxy *f, const struct rn_forward_question *q, uint32_
   s->mute = true;
   s->timed_out = false;
   s->streaming = ask.streaming;
+  s->to_leaver = false;
   const struct rn_bal_worker *w = rn_bal_worker_of(b, &t);
   s->meter_idx = rn_worker_meters_begin(&f->meters, w);
   *addr = w->addr;
@@ -258,6 +263,29 @@ static bool on_has_worker(void *ctx, const struct rn_forward_question *q,
 
 static bool on_is_offered(void *ctx, const struct rn_forward_question *q) {
   return on_has_worker(ctx, q, NULL);
+}
+
+/* Only a leaver with a connection is picked, so the call never waits for one that has gone. */
+static int on_pick_leaver(void *ctx, const struct rn_forward_question *q, uint32_t *worker,
+                          struct rn_addr *addr) {
+  struct rn_proxy *f = ctx;
+  const uint64_t now_ns = rn_wheel_now(f->wheel);
+  struct rn_quic_conn *c;
+  if (now_ns >= f->leavers.until_ns)
+    return RN_ERR_NOENT;
+  const struct rn_bal_worker *w = rn_leavers_pick(&f->leavers, &q->route->cfg->tags,
+                                                  rn_bal_key(q->method, q->method_bytes), now_ns);
+  if (w == NULL || on_is_offered(f, q) || rn_pool_get(f->pool, &w->addr, NULL, &c) != RN_OK)
+    return RN_ERR_NOENT;
+  struct slot *s = slot_take(f, worker);
+  RN_ASSERT(s != NULL);
+  *s = (struct slot){ .ticket = { .key = w->key, .begin_ns = now_ns },
+                      .used = s->used,
+                      .route = (uint16_t)(route_of(q->route) - f->routes),
+                      .meter_idx = rn_worker_meters_begin(&f->meters, w),
+                      .to_leaver = true };
+  *addr = w->addr;
+  return RN_OK;
 }
 
 static uint64_t on_key(void *ctx, uint32_t worker) {
@@ -311,15 +339,27 @@ static void count_error(struct rn_proxy *f, struct slot *s, enum rn_bal_reply re
     rn_worker_meters_ejected(&f->meters, s->meter_idx);
 }
 
+static void note_refuser(struct rn_proxy *f, uint64_t key) {
+  uint32_t at = 0;
+  while (at < RN_PROXY_REFUSERS - 1 && f->refusers[at] != key)
+    at++;
+  memmove(f->refusers + 1, f->refusers, at * sizeof(f->refusers[0]));
+  f->refusers[0] = key;
+}
+
 static bool on_replied(void *ctx, uint32_t worker, const struct rn_forward_reply *r) {
   struct rn_proxy *f = ctx;
   struct slot *s = &f->slots[worker & SLOT_MASK];
   struct rn_bal *b = f->routes[s->route].bal;
   s->mute = false;
+  if (s->to_leaver)
+    return false;
   if (r->code == RPCNET_CODE_OK) {
     judge(f, s, r->goes_on ? RN_BAL_BEGUN : RN_BAL_RESULT);
     return false;
   }
+  if (r->refuses_schema)
+    note_refuser(f, s->ticket.key);
   s->timed_out = r->code == RPCNET_CODE_DEADLINE_EXCEEDED &&
                  (r->is_answer || rn_code_of_text(r->text, r->text_bytes) == r->code);
   if (s->timed_out)
@@ -338,8 +378,9 @@ static bool on_replied(void *ctx, uint32_t worker, const struct rn_forward_reply
 static void on_reported(void *ctx, uint32_t worker, uint32_t open_calls, uint64_t latency_ns) {
   struct rn_proxy *f = ctx;
   const struct slot *s = &f->slots[worker & SLOT_MASK];
-  rn_bal_reported(f->routes[s->route].bal, &s->ticket,
-                  (struct rn_bal_report){ open_calls, latency_ns }, rn_wheel_now(f->wheel));
+  if (!s->to_leaver)
+    rn_bal_reported(f->routes[s->route].bal, &s->ticket,
+                    (struct rn_bal_report){ open_calls, latency_ns }, rn_wheel_now(f->wheel));
 }
 
 /* Whether a call that was given up shows in its worker's meter: a Rust client names no deadline.
@@ -363,6 +404,11 @@ static void on_ended(void *ctx, uint32_t worker, enum rn_forward_outcome how, ui
   struct rn_bal *b = f->routes[s->route].bal;
   const uint64_t now_ns = rn_wheel_now(f->wheel);
   RN_ASSERT(slot_of(f, worker) == s);
+  if (s->to_leaver) {
+    rn_worker_meters_end(&f->meters, s->meter_idx, latency_ns);
+    slot_give(f, worker);
+    return;
+  }
   if (s->timed_out)
     how = RN_FORWARD_LATE;
   if (how == RN_FORWARD_DROPPED && waited_in_vain(f, s, now_ns))
@@ -407,6 +453,7 @@ static void on_answered(void *ctx, const struct rn_forward_times *t) {
 
 static const struct rn_forward_ops ops = { .route = on_route,
                                            .pick = on_pick,
+                                           .pick_leaver = on_pick_leaver,
                                            .gone_ns = on_gone,
                                            .is_offered = on_is_offered,
                                            .has_worker = on_has_worker,
@@ -602,6 +649,7 @@ int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director
 
 struct rn_pool *rn_proxy_pool(struct rn_proxy *f) { return f->pool; }
 struct rn_forward *rn_proxy_forward(struct rn_proxy *f) { return f->forward; }
+const uint64_t *rn_proxy_refusers(const struct rn_proxy *f) { return f->refusers; }
 
 int rn_proxy_check(const struct rn_proxy *f) {
   uint32_t free_count = 0;
@@ -639,9 +687,20 @@ static void configure(void *self, const struct rn_module_env *env) {
   keep_warm(f);
 }
 
+static int take_leaver(struct rn_proxy *f, const struct rn_msg *m) {
+  struct rn_leaver leaver = { .worker = { .key = m->leaver.key, .addr = m->leaver.addr } };
+  if (!rn_director_read_away(m, &leaver.tags))
+    return RN_ERR_CORRUPT;
+  rn_leavers_note(&f->leavers, &leaver, m->leaver.is_whole != 0, rn_wheel_now(f->wheel));
+  rn_forward_try_leavers(f->forward);
+  return RN_OK;
+}
+
 /* WORKERS: the director module has handled the message already. */
 static int message(void *self, const struct rn_msg *m) {
   struct rn_proxy *f = self;
+  if (m->type == RN_MSG_LEAVER)
+    return take_leaver(f, m);
   if (m->type == RN_MSG_CTL_DRAIN) {
     rn_forward_drain(f->forward);
     return RN_OK;
@@ -675,7 +734,7 @@ const struct rn_module rn_module_proxy = {
   .footprint = rn_proxy_footprint,
   .is_needed = is_needed,
   .init = init,
-  .messages = RN_MODULE_WANTS(WORKERS) | RN_MODULE_WANTS(CTL_DRAIN),
+  .messages = RN_MODULE_WANTS(WORKERS) | RN_MODULE_WANTS(LEAVER) | RN_MODULE_WANTS(CTL_DRAIN),
   .message = message,
   .configure = configure,
   .publish = publish,

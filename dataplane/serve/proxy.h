@@ -19,6 +19,11 @@ int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director
 struct rn_pool *rn_proxy_pool(struct rn_proxy *f);
 struct rn_forward *rn_proxy_forward(struct rn_proxy *f);
 
+/* The keys of the workers that have last refused a call for its schema; 0: none. Gossip may not yet
+ * have told that they serve its method. */
+#define RN_PROXY_REFUSERS 8U
+const uint64_t *rn_proxy_refusers(const struct rn_proxy *f);
+
 /* Call when the workers of the route at this place have changed. The new ones may be dialled at
  * once, even if earlier dials failed. Some connections to each worker are made before there are
  * calls. */

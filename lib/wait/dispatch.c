@@ -246,6 +246,12 @@ static void line_shrinks(struct rn_line *l) {
     line_rest(l);
 }
 
+void rn_dispatch_leave(struct rn_dispatch *d, struct rn_dispatch_job *job) {
+  struct rn_line *l = RN_LIST_ENTRY(job->w.queue, struct rn_line, queue);
+  waits_no_more(d, job);
+  line_shrinks(l);
+}
+
 void rn_dispatch_end(struct rn_dispatch *d, struct rn_dispatch_job *job, bool was_answered) {
   struct rn_line *l = job->has_waited ? *line_link(d, job->line_id) : NULL;
   const uint64_t now_ns = dispatch_now(d);

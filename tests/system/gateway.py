@@ -333,6 +333,49 @@ def a_drain_takes_the_calls_that_cross_it(scene):
         same(gateway.process.wait(PATIENCE_S), 0)
 
 
+def is_refused(gateway):
+    with contextlib.suppress(ConnectionRefusedError), connect(gateway):
+        return False
+    return True
+
+
+@contextlib.contextmanager
+def held_drain(scene, *options):
+    """A gateway that drains, and has an open stream without a deadline."""
+    with scene.own(*options) as gateway, channel(gateway) as ch:
+        call = ch.unary_stream("/t.T/Items")(order(count=100_000, sleep=0.2))
+        next(call)
+        gateway.process.terminate()
+        until(lambda: "draining" in gateway.log(), PATIENCE_S, "the drain begins")
+        yield gateway
+        check(call.is_active(), "the stream was cut off")
+        call.cancel()
+        same(gateway.process.wait(PATIENCE_S), 0)
+
+
+@case
+def a_lone_gateway_answers_while_a_stream_holds_its_drain(scene):
+    def late_stream():
+        return post(gateway, "/t.T/Items", envelope(order(count=1)), STREAM)[2]
+
+    with held_drain(scene, "--threads", "2") as gateway, channel(gateway) as ch:
+        until(lambda: b"the gateway drains" in late_stream(), PATIENCE_S, "a stream without a deadline is refused")
+        for _ in range(5):
+            same((post(gateway, "/t.T/Answer", order())[0], ch.unary_unary("/reverse")(b"ab", timeout=PATIENCE_S)), (200, b"ba"))
+        same(failure(ch.unary_unary("/reverse"), b"ab", timeout=7200).code(), Code.UNAVAILABLE, "a call that could outlast the drain")
+        with scene.own(port=gateway.port, name="successor"):
+            until(lambda: all(b"drains" not in late_stream() for _ in range(20)), PATIENCE_S, "the successor gets all connections")
+        check(is_refused(gateway), "the old gateway still listens")
+
+
+@case
+def a_drain_behind_a_balancer_closes_the_port(scene):
+    with held_drain(scene, "--behind-balancer") as gateway:
+        check(is_refused(gateway), "the gateway still listens")
+    with held_drain(scene, "--drain-timeout", "15s") as gateway:  # too short for a unary call without a deadline
+        until(lambda: is_refused(gateway), 10, "the gateway closes its port")
+
+
 @case
 def replaced_under_load(scene):
     """Calls that take time, without retries, while gateway and service are replaced twice."""

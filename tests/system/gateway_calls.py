@@ -10,6 +10,8 @@ example: tests/system/gateway_calls.py two_versions_on_one_node
 import contextlib
 import itertools
 import json
+import os
+import signal
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -142,6 +144,25 @@ def json_for_the_next_version_waits_for_it(scene):
         call = pool.submit(pay, gateway, "Next", memo="new")
         service = bank(scene, scene.worker, "request", "Next")
         same(call.result(), "request")
+    stop(service)
+
+
+@case
+def a_new_version_is_found_before_gossip_tells_of_it(scene):
+    def offer():
+        return scene.director.members()[scene.worker.id]["tags"]["rpcnet.methods"]
+
+    service = bank(scene, scene.worker, "first", "Early")
+    scene.await_routes("Early.pay_each", [scene.worker])
+    with scene.own("--threads", "1") as gateway, contextlib.ExitStack() as later:
+        pay(gateway, "Early")
+        offered = offer()
+        stop(service)
+        until(lambda: offer() != offered, PATIENCE_S, "the director knows that the service has gone")
+        os.kill(control := scene.director.pids()["control"], signal.SIGSTOP)
+        later.callback(os.kill, control, signal.SIGCONT)
+        service = bank(scene, scene.worker, "swapped", "Early")
+        same(pay(gateway, "Early"), "swapped")
     stop(service)
 
 

@@ -6,6 +6,7 @@ One part is broken, or drains, and the calls that it need not touch go on. bad_d
 example: tests/system/isolation.py 'a_lone_*'
 """
 import asyncio
+import contextlib
 import sys
 from pathlib import Path
 
@@ -117,17 +118,21 @@ async def a_dead_service_is_named_and_leaves_room_for_others(fleet):
 
 
 @case
-@each("part", ["director", "service"])
+@each("part", ["director", "service", "service_behind_director", "worker_behind_director"])
 async def a_lone_part_answers_while_a_subscription_holds_its_drain(fleet, part):
-    service, node = start(fleet), fleet.director if part == "director" else fleet.workers[0]
-    client, process = client_of(node), (node if part == "director" else service).process
-    async with client.stream("watch") as watch:
+    service, worker = start(fleet), fleet.workers[0]
+    node, process = fleet.director if part == "director" else worker, {"director": fleet.director, "worker_behind_director": worker}.get(part, service).process
+    client = client_of(worker if part == "service" else fleet.director)
+    async with client.stream("watch") as watch, contextlib.AsyncExitStack() as streams:
         await anext(watch)
         process.terminate()
         await eventually(lambda: node.total("rpc", "draining") or "leaving" in node.ctl("apps"), "the drain begins")
-        for _ in range(5):
-            check(await client.call("render", "/") == b"/", "the response is wrong")
+        late = asyncio.ensure_future(anext(await streams.enter_async_context(client.stream("watch"))))
+        for _ in range(2):  # more than the method's slots
+            check(await asyncio.gather(*(client.call("embed", "/") for _ in range(20))) == [b"/"] * 20, "a response is wrong")
         check(process.poll() is None, "the subscription was cut off")
+        check(late.cancel(), "a new subscription has not waited")
+        await asyncio.wait([late])
     check(await asyncio.to_thread(process.wait, PATIENCE_S) == 0, "the drain has failed")
 
 

@@ -49,6 +49,7 @@ spec:
             - --memory=512MiB
             - --connections=4096
             - --drain-timeout=3600s
+            - --behind-balancer
             - rpcnet.rpcnet:8080 # the director of this machine
           ports:
             - { name: https, containerPort: 8443, protocol: TCP }

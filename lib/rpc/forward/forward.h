@@ -124,7 +124,8 @@ struct rn_forward_reply {
   /* An error that a handler chose as its answer, such as NOT_FOUND, or the end of the caller's own
    * time. It is not the worker's fault. */
   bool is_answer;
-  bool lacks; /* the node says that it lacks the method; there may be no text */
+  bool lacks;          /* the node says that it lacks the method; there may be no text */
+  bool refuses_schema; /* the worker has the method, in another version: wire/schema.h */
   /* Of an error; cut at RN_FORWARD_TEXT_BYTES. A stream that has failed has none over h3. */
   const char *text;
   size_t text_bytes;
@@ -138,6 +139,9 @@ struct rn_forward_ops {
   /* Chooses a worker. RN_OK with the worker and its address, or an error: there is none. */
   int (*pick)(void *ctx, const struct rn_forward_question *q, uint32_t *worker,
               struct rn_addr *addr);
+  /* As `pick`, if no worker serves q's method but one that drains. May be NULL. */
+  int (*pick_leaver)(void *ctx, const struct rn_forward_question *q, uint32_t *worker,
+                     struct rn_addr *addr);
   /* When a worker last stopped serving q's method; 0: not lately. May be NULL. */
   uint64_t (*gone_ns)(void *ctx, const struct rn_forward_question *q);
   /* Whether any worker that takes calls may have q's method, answering or not. May be NULL. */
@@ -212,6 +216,9 @@ void rn_forward_reroute(struct rn_forward *f);
 
 /* The workers, or their methods, have changed. */
 void rn_forward_changed(struct rn_forward *f);
+
+/* rn_forward_ops.pick_leaver may now have a worker for calls that wait. */
+void rn_forward_try_leavers(struct rn_forward *f);
 
 /* From now on, calls that would wait go back to clients that can send them elsewhere. */
 void rn_forward_drain(struct rn_forward *f);

@@ -35,6 +35,7 @@ static bool tell_error(const struct fwd_try *t) {
     r->code = (uint8_t)rn_code_of_text(k->text, r->text_bytes);
   return tell(t, &(struct rn_forward_reply){ .code = (enum rpcnet_code)r->code,
                                              .is_answer = is_answer || expired,
+                                             .refuses_schema = r->refused && !is_unable,
                                              .text = k->text,
                                              .text_bytes = r->text_bytes });
 }

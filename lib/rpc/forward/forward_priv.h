@@ -75,6 +75,7 @@ struct fwd_try {
   bool blocks : 1;        /* the worker speaks rpcnet/1 */
   bool is_older : 1;      /* it does, but does not know RN_TRAIT_IF_MARKED */
   bool if_marked : 1;     /* the try has that trait */
+  bool to_leaver : 1;     /* it has RN_TRAIT_LAST_RESORT */
   bool fin_sent : 1;
   bool waits : 1;  /* counted in rn_forward.wait_share */
   bool closed : 1; /* the worker takes no more of the request */
@@ -208,6 +209,7 @@ struct fwd_call {
   bool repeats;         /* the route or the client lets it run twice */
   bool may_have_run;    /* a try that has ended may have started a handler */
   bool met_older;       /* a worker that does not know RN_TRAIT_IF_MARKED was lost or left out */
+  bool met_leaver;      /* it has gone to a draining worker, which it does only once */
   bool counted;         /* in route->in_flight */
   bool has_empty;       /* the request has an empty item */
   bool has_flow;        /* `flow` is initialised */
@@ -354,7 +356,7 @@ struct rn_forward_question try_question(struct fwd_call *k, const struct fwd_fir
 /* Asks ops->pick, and returns as it does. */
 int try_pick(struct fwd_call *k, const struct fwd_first *first, struct rn_dispatch_choice *c);
 /* Gives a call that has waited to the worker just picked. */
-void try_start(struct fwd_call *k, const struct rn_dispatch_choice *c);
+void try_start(struct fwd_call *k, const struct rn_dispatch_choice *c, bool to_leaver);
 /* t has failed, and no byte of its answer was passed on. True: t has ended as `how`, and the call
  * has another worker, waits for one, or has ended. ops->replied has then got reply, unless that is
  * NULL. False: the call cannot go on without t, which stays as it is. */
@@ -394,7 +396,8 @@ bool marks_open(struct fwd_try *t, const struct rn_quic_conn *c);
 static inline uint8_t marks_traits(const struct fwd_try *t) {
   const struct fwd_call *k = t->call;
   return (uint8_t)((k->traits & (RN_TRAIT_UNNAMED | RN_TRAIT_CHILD)) |
-                   (k->repeats ? RN_TRAIT_REPEATS : 0) | (t->if_marked ? RN_TRAIT_IF_MARKED : 0));
+                   (t->to_leaver ? RN_TRAIT_LAST_RESORT : 0) | (k->repeats ? RN_TRAIT_REPEATS : 0) |
+                   (t->if_marked ? RN_TRAIT_IF_MARKED : 0));
 }
 /* t has failed with s. Returns whether the call can go on without the trait. */
 bool marks_failed(struct fwd_try *t, struct rn_setback s);

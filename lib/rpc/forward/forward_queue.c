@@ -83,6 +83,39 @@ static bool awaits_worker(const struct fwd_call *k, const struct rn_forward_ques
          (q->method_bytes < sizeof(health) || memcmp(q->method, health, sizeof(health) - 1) != 0);
 }
 
+static void wait_ends(struct fwd_call *k) {
+  rn_waited_end(&k->wait, forward_now(k->f));
+  k->place = PLACE_WAITED;
+}
+
+static void start(struct fwd_call *k, const struct rn_dispatch_choice *c, bool to_leaver) {
+  const struct rn_forward *f = k->f;
+  call_enter(k);
+  if (f->ops->waited != NULL)
+    f->ops->waited(f->ctx, forward_now(f) - k->begun_ns);
+  wait_ends(k);
+  if (!call_is_asked(k)) /* its client could not send meanwhile */
+    k->moved_ns = forward_now(f);
+  try_start(k, c, to_leaver);
+  call_leave(k);
+}
+
+/* The worker decides by wait/last_resort.h. A call that it refuses comes back to its turn here.
+ * Under max_per_worker the call stays, because a leaver has no count. */
+static void try_leaver(struct fwd_call *k) {
+  struct rn_forward *f = k->f;
+  uint8_t head[HEAD_BYTES];
+  if (k->place != PLACE_QUEUED || k->met_leaver || k->job.most != 0 || f->ops->pick_leaver == NULL)
+    return;
+  const struct rn_forward_question q = try_question(k, NULL, head);
+  if (f->ops->pick_leaver(f->ctx, &q, &f->picked, &f->picked_addr) != RN_OK)
+    return;
+  k->met_leaver = true;
+  f->stats.to_leavers++;
+  rn_dispatch_leave(f->dispatch, &k->job);
+  start(k, &(struct rn_dispatch_choice){ .count = RN_PLACES_NONE }, true);
+}
+
 void queue_wait(struct fwd_call *k) {
   uint8_t head[HEAD_BYTES];
   const struct rn_forward_question q = try_question(k, NULL, head);
@@ -103,11 +136,7 @@ void queue_wait(struct fwd_call *k) {
     k->retry.refusals = 0;
   call_arm(k);
   give_back(k);
-}
-
-static void wait_ends(struct fwd_call *k) {
-  rn_waited_end(&k->wait, forward_now(k->f));
-  k->place = PLACE_WAITED;
+  try_leaver(k);
 }
 
 /* Other calls pass a hung worker that is full, but pinned calls do so only once it is ejected. */
@@ -132,16 +161,8 @@ static int on_pick(void *ctx, struct rn_dispatch_job *job, struct rn_dispatch_ch
 }
 
 static void on_start(void *ctx, struct rn_dispatch_job *job, const struct rn_dispatch_choice *c) {
-  const struct rn_forward *f = ctx;
-  struct fwd_call *k = call_of(job);
-  call_enter(k);
-  if (f->ops->waited != NULL)
-    f->ops->waited(f->ctx, forward_now(f) - k->begun_ns);
-  wait_ends(k);
-  if (!call_is_asked(k)) /* its client could not send meanwhile */
-    k->moved_ns = forward_now(f);
-  try_start(k, c);
-  call_leave(k);
+  (void)ctx;
+  start(call_of(job), c, false);
 }
 
 static void on_refuse(void *ctx, struct rn_dispatch_job *job, enum rn_verdict why) {
@@ -253,6 +274,11 @@ static void reroute(struct fwd_call *k) {
 }
 
 void rn_forward_reroute(struct rn_forward *f) { for_each_waiting(f, reroute); }
+
+void rn_forward_try_leavers(struct rn_forward *f) {
+  if (!rn_dispatch_is_idle(f->dispatch))
+    for_each_waiting(f, try_leaver);
+}
 
 void rn_forward_drain(struct rn_forward *f) {
   f->drains = true;

@@ -193,9 +193,10 @@ int try_begin(struct fwd_call *k, struct fwd_try *t, const struct fwd_first *fir
   return RN_ERR_AGAIN;
 }
 
-void try_start(struct fwd_call *k, const struct rn_dispatch_choice *c) {
+void try_start(struct fwd_call *k, const struct rn_dispatch_choice *c, bool to_leaver) {
   struct fwd_try *t = &k->tries[0];
   take_picked(k, t, c->count);
+  t->to_leaver = to_leaver;
   /* The place is reserved for the connection of the claim. */
   int err = c->post != NULL ? open_stream(t, rn_quic_stream_conn(c->post->claim)) : RN_ERR_AGAIN;
   if (err != RN_OK)

@@ -1,0 +1,36 @@
+/* cluster/balance/leavers.c */
+#include "cluster/balance/leavers.h"
+
+#include <string.h>
+
+static void add_offer(struct rn_leaver *to, const char *tag) {
+  struct rn_bin_str text = { "", 0 };
+  (void)rn_tags_get(&to->tags, (struct rn_bin_str){ tag, strlen(tag) }, &text);
+  const struct rn_offer more = rn_offer_read(text.p, text.len);
+  for (size_t i = 0; i < RN_OFFER_WORDS; i++)
+    to->worker.offer.bits[i] |= more.bits[i];
+}
+
+void rn_leavers_note(struct rn_leavers *l, const struct rn_leaver *heard, bool is_whole,
+                     uint64_t now_ns) {
+  const uint64_t key = heard->worker.key;
+  struct rn_leaver *to = l->of;
+  for (struct rn_leaver *at = to; at < l->of + RN_LEAVERS && to->worker.key != key; at++)
+    to = at->until_ns < to->until_ns || at->worker.key == key ? at : to;
+  l->until_ns = now_ns + RN_LEAVER_NS;
+  *to = (struct rn_leaver){ { .key = key, .addr = heard->worker.addr }, heard->tags, l->until_ns };
+  add_offer(to, RN_LEAVING_TAG);
+  if (is_whole)
+    add_offer(to, RN_OFFER_TAG);
+}
+
+const struct rn_bal_worker *rn_leavers_pick(struct rn_leavers *l, const struct rn_tags *wanted,
+                                            uint64_t method_key, uint64_t now_ns) {
+  for (uint32_t i = 0; now_ns < l->until_ns && i < RN_LEAVERS; i++) {
+    const struct rn_leaver *at = &l->of[l->turn++ % RN_LEAVERS];
+    if (now_ns < at->until_ns && !rn_offer_lacks(&at->worker.offer, method_key) &&
+        rn_tags_match(&at->tags, wanted))
+      return &at->worker;
+  }
+  return NULL;
+}

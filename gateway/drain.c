@@ -1,0 +1,94 @@
+/* gateway/drain.c */
+#include "gateway/drain.h"
+
+#include "sys/clock.h"
+#include "gateway/exchange.h"
+
+#define FAREWELL_NS (RN_NS_PER_S / 2) /* to send the errors of calls that a drain has cut off */
+
+#define EACH_EXCHANGE(n, c)                                                                        \
+  for (struct rn_list * (n) = (c)->exchanges.next; (n) != &(c)->exchanges; (n) = (n)->next)
+
+/* ---- the limit ---- */
+
+static void on_farewell_over(struct rn_timer *t) {
+  struct rn_gw_loop *l = RN_LIST_ENTRY(t, struct rn_gw_loop, drain.limit);
+  RN_GW_EACH_CONN(c, l) rn_gw_conn_doom(c);
+}
+
+static void on_limit(struct rn_timer *t) {
+  struct rn_gw_loop *l = RN_LIST_ENTRY(t, struct rn_gw_loop, drain.limit);
+  RN_GW_EACH_CONN(c, l) {
+    EACH_EXCHANGE(n, c) rn_gw_exchange_cut_off(RN_LIST_ENTRY(n, struct rn_gw_exchange, conn_node));
+  }
+  rn_timer_init(t, on_farewell_over);
+  rn_wheel_set(&l->wheel, t, rn_gw_now(l) + FAREWELL_NS);
+}
+
+static void enter(struct rn_gw_loop *l, enum rn_gw_phase phase) {
+  if (l->drain.phase == RN_GW_SERVES) {
+    rn_timer_init(&l->drain.limit, on_limit);
+    rn_wheel_set(&l->wheel, &l->drain.limit, rn_gw_now(l) + l->options->drain_ns);
+  }
+  l->drain.phase = phase;
+  RN_GW_EACH_CONN(c, l) {
+    if (!c->drains)
+      rn_gw_conn_drain(c);
+  }
+}
+
+void rn_gw_drain_finish(struct rn_gw_loop *l) { enter(l, RN_GW_DRAINS); }
+
+/* ---- the last resort ---- */
+
+static struct rn_running_call timing_of(const struct rn_gw_exchange *x) {
+  const bool is_named = x->deadline_ns != UINT64_MAX;
+  return (struct rn_running_call){ .begun_ns = x->since_ns,
+                                   .deadline_ns = is_named ? x->deadline_ns : 0,
+                                   .is_stream = x->streams || x->is_patient,
+                                   .is_unnamed = !is_named && !x->is_patient };
+}
+
+/* A balancer in front retries a refused connection, but not a refused call. So a drain that ends
+ * soon closes its sockets, and only one that has time for a unary call without a deadline stays. */
+static void look(struct rn_gw_loop *l) {
+  struct rn_gw_drain *d = &l->drain;
+  const uint64_t now_ns = rn_gw_now(l);
+  const struct rn_running_call usual = { .begun_ns = now_ns, .is_unnamed = true };
+  struct rn_horizon own = { 0 };
+  RN_GW_EACH_CONN(c, l) {
+    EACH_EXCHANGE(n, c) {
+      const struct rn_gw_exchange *x = RN_LIST_ENTRY(n, struct rn_gw_exchange, conn_node);
+      if (x->state > RN_GW_ASKED && x->state != RN_GW_OVER && !x->is_health)
+        rn_horizon_add(&own, timing_of(x));
+    }
+  }
+  rn_last_resort_look(&d->rule, own, d->cells, now_ns);
+  if (d->rule.has_heard_all && !rn_last_resort_admits(&d->rule, usual, false, now_ns))
+    d->is_closed = true;
+  if (!d->is_closed)
+    rn_wheel_set(&l->wheel, &d->look, now_ns + RN_DRAIN_LOOK_NS);
+}
+
+static void on_look(struct rn_timer *t) { look(RN_LIST_ENTRY(t, struct rn_gw_loop, drain.look)); }
+
+void rn_gw_drain_stay(struct rn_gw_loop *l, struct rn_horizon_cell *cells) {
+  struct rn_gw_drain *d = &l->drain;
+  enter(l, RN_GW_STAYS);
+  d->cells = (struct rn_horizon_cells){ cells, sizeof(*cells), (uint32_t)l->options->threads,
+                                        (uint32_t)(l->metrics - l->all_metrics) };
+  (void)rn_last_resort_begin(&d->rule, l->options->drain_ns, rn_gw_now(l));
+  rn_timer_init(&d->look, on_look);
+  look(l);
+}
+
+/* A request that crosses the start or the end of STAYS is served in any case. */
+bool rn_gw_drain_admits(struct rn_gw_exchange *x) {
+  struct rn_gw_drain *d = &x->loop->drain;
+  if (!d->rule.has_heard_all || d->is_closed || x->conn->drains || x->is_health ||
+      rn_last_resort_admits(&d->rule, timing_of(x), false, rn_gw_now(x->loop)))
+    return true;
+  rn_gw_count(x->loop, RN_GW_LIMIT_DRAIN);
+  rn_gw_fail(x, RN_REASON_GATEWAY_DRAINING);
+  return false;
+}

@@ -1,0 +1,32 @@
+/* gateway/drain.h: the end of a loop.
+ *
+ *   SERVES --> STAYS --> DRAINS --> its last connection has closed
+ *
+ * From STAYS on, the earlier connections are told to leave. While a long call holds the drain, new
+ * connections still come, and get the calls that wait/last_resort.h admits. The main thread closes
+ * the listening sockets, and orders DRAINS, once a loop no longer has such a call. */
+#pragma once
+#include <stdatomic.h>
+
+#include "util/wheel.h"
+#include "wait/last_resort.h"
+
+struct rn_gw_exchange;
+struct rn_gw_loop;
+
+enum rn_gw_phase { RN_GW_SERVES, RN_GW_STAYS, RN_GW_DRAINS };
+
+struct rn_gw_drain {
+  enum rn_gw_phase phase;
+  _Atomic bool is_closed; /* STAYS is about to end. The main thread reads and sets it too */
+  struct rn_timer limit, look;
+  struct rn_last_resort rule;
+  struct rn_horizon_cells cells;
+};
+
+/* cells: one for each loop, all zeros. */
+void rn_gw_drain_stay(struct rn_gw_loop *l, struct rn_horizon_cell *cells);
+void rn_gw_drain_finish(struct rn_gw_loop *l);
+
+/* Whether x may begin its call, whose kind is known. If not, x has failed. */
+bool rn_gw_drain_admits(struct rn_gw_exchange *x);
