@@ -217,6 +217,7 @@ static int attach(struct apps *a, struct attached *app, const struct rn_msg_app_
   apps_room_announce(a, app);
   app->idx = m->app;
   app->generation = m->generation;
+  app->attached_ns = apps_now(a);
   app->takes_empty = r.version >= 4;
   app->sends_parts = r.version >= 5;
   app->gives_back = r.version >= 3 && app->takes_context;
@@ -281,6 +282,7 @@ static int take_close(struct apps *a, const struct rn_msg_app_close *m) {
                                     .closed = { m->app, m->generation, RN_OK, 0 } });
     return RN_OK;
   }
+  apps_outliers_crashed(a, app);
   apps_end_attached(a, app, RN_OK);
   app->is_asked = true;
   return RN_OK;

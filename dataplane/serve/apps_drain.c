@@ -40,7 +40,7 @@ void apps_drain_node(struct apps *a) {
 static void look(struct apps *a, struct attached *app) {
   const struct rn_horizon_cells cells = { &a->horizons->of[app->idx], sizeof(*a->horizons),
                                           a->env->topo->lcore_count, a->env->lcore_idx };
-  struct rn_horizon own = { 0 };
+  struct rn_horizon own = { .drain_ns = app->last_resort.begun_ns };
   add_calls_of(app, &own);
   rn_last_resort_look(&app->last_resort, own, cells, apps_now(a));
   rn_admission_open(&a->admission, app->idx, app->last_resort.is_open && !app->is_stalled);

@@ -242,6 +242,7 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
   set_state(m, METHOD_SERVED);
   m->handler.is_absent = false;
   rn_desk_serve(&m->desk, app->idx, s->group, s->places);
+  apps_outliers_serves(a, app, m);
   a->apps[app->idx].has_declared |= (m->desk.declared & app_bit(app)) != 0;
   m->idempotent = s->idempotent ? m->idempotent | app_bit(app) : m->idempotent & ~app_bit(app);
   update_mark(m);

@@ -3,6 +3,11 @@
 #include "dataplane/serve/apps_priv.h"
 
 #define KEPT_NS UINT64_C(300000000000) /* a method is forgotten after this long without an error */
+/* A process that crashes this young may do so in a loop. For LOOP_NS, its successors begin with a
+ * trial, so that each of them takes only one of the waiting calls with it. */
+#define YOUNG_NS UINT64_C(10000000000)
+#define LOOP_NS  UINT64_C(60000000000)
+#define TRIAL_NS UINT64_C(1000000000)
 
 static uint64_t bit_of(uint32_t idx) { return UINT64_C(1) << idx; }
 
@@ -174,4 +179,21 @@ void apps_outliers_probe_lost(struct app_call *c) {
     return;
   rn_outlier_probe_lost(&t->of[c->app->idx].outlier);
   survey(t);
+}
+
+/* ---- crash loops ---- */
+
+void apps_outliers_crashed(struct apps *a, const struct attached *app) {
+  if (apps_now(a) - app->attached_ns >= YOUNG_NS)
+    return;
+  for (struct rn_list *n = a->methods.next; n != &a->methods; n = n->next) {
+    struct app_method *m = RN_LIST_ENTRY(n, struct app_method, node);
+    if ((m->desk.runners & app_bit(app)) != 0)
+      m->loops_until_ns = apps_now(a) + LOOP_NS;
+  }
+}
+
+void apps_outliers_serves(struct apps *a, const struct attached *app, const struct app_method *m) {
+  if (apps_now(a) < m->loops_until_ns)
+    rn_admission_try(&a->admission, app->idx, apps_now(a) + TRIAL_NS);
 }

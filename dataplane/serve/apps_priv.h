@@ -72,6 +72,7 @@ struct app_method {
   struct rn_desk desk;                  /* which attachments serve it, and what waits for them */
   struct rn_timer gone;                 /* runs while no attachment serves it */
   uint64_t gone_ns;                     /* since when */
+  uint64_t loops_until_ns;              /* until then, its new attachments begin with a trial */
   uint32_t calls;                       /* calls that use the handler */
   uint8_t state;                        /* enum app_method_state */
   uint16_t numbers[RN_ATTACH_APPS_MAX]; /* the attachments' numbers for it, by place */
@@ -140,6 +141,7 @@ struct attached {
   struct rn_annex *annex;  /* NULL: its library is older than version 3 */
   struct rn_list deferred; /* calls whose offers wait for `gathered` to fall */
   uint64_t given, errors, full, stalls;
+  uint64_t attached_ns;
   struct rn_last_resort last_resort;
   struct rn_tally times; /* from sending a call to reading its answer */
 };
@@ -395,6 +397,10 @@ void apps_outliers_given(struct app_call *c);
 void apps_outliers_ended(struct apps *a, struct app_call *c, bool failed);
 /* The probe c leaves its attachment without an answer. */
 void apps_outliers_probe_lost(struct app_call *c);
+/* app has gone. That is a crash for the methods that it still serves. */
+void apps_outliers_crashed(struct apps *a, const struct attached *app);
+/* app has begun to serve m. */
+void apps_outliers_serves(struct apps *a, const struct attached *app, const struct app_method *m);
 /* The method has `trouble`, and a new attachment at this place. */
 void apps_outliers_renew(struct app_method *m, uint32_t idx);
 /* Frees the method's `trouble`, if it has any. */

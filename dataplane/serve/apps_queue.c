@@ -343,7 +343,7 @@ static void count_places(struct apps *a) {
   for (const struct rn_list *n = a->methods.next; n != &a->methods; n = n->next) {
     const struct rn_desk *d = &RN_LIST_ENTRY(n, struct app_method, node)->desk;
     for (uint64_t left = d->declared; left != 0; left &= left - 1) {
-      const uint32_t i = (uint32_t)__builtin_ctzll(left), own = a->admission.runners[i].places;
+      const uint32_t i = (uint32_t)__builtin_ctzll(left), own = a->admission.runners[i].own_places;
       const uint32_t of_group = a->admission.group_places[d->groups[i]];
       const bool is_own = d->groups[i] == 0 || (own != 0 && own <= of_group);
       const uint32_t idx = is_own ? i : RN_RUNNERS + d->groups[i];

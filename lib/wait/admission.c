@@ -371,7 +371,8 @@ static bool refill_backlog(struct rn_admission *a, struct rn_desk *d) {
 /* Handles one entry of the desk. False: all of them have to wait. */
 static bool feed_desk(struct rn_admission *a, struct rn_desk *d) {
   struct rn_queue_entry *w = rn_queue_choose(&d->queue, &d->overload);
-  if ((d->limit.most != 0 || !rn_list_empty(&d->queue.held)) && !rn_timer_is_set(&a->look))
+  if ((d->limit.most != 0 || a->on_trial != 0 || !rn_list_empty(&d->queue.held)) &&
+      !rn_timer_is_set(&a->look))
     rn_wheel_set(a->p.wheel, &a->look, admission_now(a) + RN_QUEUE_LOOK_NS);
   /* A call without time would only take the hidden place of a call on another lcore. */
   if (w == NULL ||

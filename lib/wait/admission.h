@@ -112,6 +112,8 @@ struct rn_runner {
   uint32_t open, open_most; /* calls of this lcore */
   uint32_t easy;            /* with fewer open calls, it has room for sure */
   uint32_t places;          /* over all lcores; 0: not declared */
+  uint32_t own_places;      /* the same, apart from a trial */
+  uint64_t trial_ns;        /* when its trial ends */
 };
 
 struct rn_admission_params {
@@ -123,14 +125,15 @@ struct rn_admission_params {
 };
 
 struct rn_admission {
-  uint64_t open;    /* runners that take calls, a bit for each */
+  uint64_t open;     /* runners that take calls, a bit for each */
+  uint64_t on_trial; /* runners, a bit for each */
   bool is_tight;    /* a runner does not keep up. No event tells the end of that: feed again soon */
   bool is_adaptive; /* desks without declared places may learn a limit. The owner sets it */
   uint32_t batch;   /* the most calls of a batch; 0 or 1: no batches. The owner sets it */
   uint32_t batch_runner, batch_count; /* of the present batch */
   uint64_t batch_ns;                  /* its turn */
   struct rn_list hungry;
-  struct rn_timer look; /* at learnt limits and held calls */
+  struct rn_timer look; /* at learnt limits, trials and held calls */
   struct rn_places places;
   struct rn_admission_params p;
   struct rn_wait_stats stats;
@@ -149,6 +152,8 @@ void rn_desk_init(struct rn_desk *d, struct rn_admission *a);
 void rn_admission_runner(struct rn_admission *a, uint32_t runner, struct rn_runner r);
 /* Whether the runner takes new calls from now on. */
 void rn_admission_open(struct rn_admission *a, uint32_t runner, bool is_open);
+/* Until then, the runner gets one call at a time, of all methods that declare places. */
+void rn_admission_try(struct rn_admission *a, uint32_t runner, uint64_t until_ns);
 /* The runner serves the desk from now on. group: below RN_GROUPS, or RN_GROUP_FREE. */
 void rn_desk_serve(struct rn_desk *d, uint32_t runner, uint32_t group, uint32_t places);
 void rn_desk_forget(struct rn_desk *d, uint32_t runner);

@@ -12,7 +12,25 @@ static uint32_t fewer(uint32_t a, uint32_t b) { return a < b ? a : b; }
 void rn_admission_runner(struct rn_admission *a, uint32_t runner, struct rn_runner r) {
   r.open = a->runners[runner].open; /* a grant may outlast the thread before */
   r.easy = fewer(r.easy, r.open_most);
+  r.own_places = r.places;
   a->runners[runner] = r;
+  a->on_trial &= ~bit_of(runner);
+}
+
+void rn_admission_try(struct rn_admission *a, uint32_t runner, uint64_t until_ns) {
+  a->runners[runner].places = 1;
+  a->runners[runner].trial_ns = until_ns;
+  a->on_trial |= bit_of(runner);
+}
+
+static __attribute__((noinline)) void end_trials(struct rn_admission *a) {
+  for (uint64_t left = a->on_trial; left != 0; left &= left - 1) {
+    const uint32_t runner = (uint32_t)__builtin_ctzll(left);
+    if (admission_now(a) >= a->runners[runner].trial_ns) {
+      a->runners[runner].places = a->runners[runner].own_places;
+      a->on_trial &= ~bit_of(runner);
+    }
+  }
 }
 
 void rn_admission_open(struct rn_admission *a, uint32_t runner, bool is_open) {
@@ -30,7 +48,7 @@ void rn_desk_serve(struct rn_desk *d, uint32_t runner, uint32_t group, uint32_t 
   d->batch = (struct rn_batch){ .began_ns = admission_now(a), .pause = d->batch.pause };
   if (has_group)
     a->group_places[group] = places;
-  if (has_group || (group == 0 && a->runners[runner].places != 0))
+  if (has_group || (group == 0 && a->runners[runner].own_places != 0))
     d->declared |= bit_of(runner);
 }
 
@@ -165,6 +183,8 @@ static __attribute__((noinline)) bool take_any(struct rn_admission *a, struct rn
                                                uint64_t turn_ns) {
   struct rn_desk *d = e->desk;
   const uint64_t runners = admission_runners(a, d);
+  if (a->on_trial != 0)
+    end_trials(a);
   if (runners == 0 || (d->limit.most != 0 && meets_limit(a, e)))
     return false;
   uint32_t runner = (uint32_t)__builtin_ctzll(runners);

@@ -8,7 +8,8 @@ static uint64_t earlier(uint64_t a, uint64_t b) { return a < b ? a : b; }
 static uint64_t later(uint64_t a, uint64_t b) { return a > b ? a : b; }
 
 void rn_horizon_add(struct rn_horizon *h, struct rn_running_call call) {
-  const uint64_t unnamed_ns = call.is_stream ? NEVER_NS : call.begun_ns + RN_DRAIN_UNNAMED_NS;
+  const bool is_endless = call.is_stream && (h->drain_ns == 0 || call.begun_ns <= h->drain_ns);
+  const uint64_t unnamed_ns = is_endless ? NEVER_NS : call.begun_ns + RN_DRAIN_UNNAMED_NS;
   const uint64_t at_ns = call.deadline_ns != 0 ? earlier(call.deadline_ns, NEVER_NS) : unnamed_ns;
   h->at_ns = later(h->at_ns, at_ns);
   h->counted_ns = later(h->counted_ns, call.is_unnamed ? earlier(at_ns, unnamed_ns) : at_ns);
@@ -49,8 +50,9 @@ void rn_last_resort_look(struct rn_last_resort *r, struct rn_horizon own,
   }
   const bool awaits_lcore = is_untold && now_ns < r->begun_ns + UNTOLD_NS;
   if (r->has_heard_all) /* or each child would make room for a later one */
-    r->horizon = (struct rn_horizon){ earlier(r->horizon.at_ns, before.at_ns),
-                                      earlier(r->horizon.counted_ns, before.counted_ns) };
+    r->horizon =
+        (struct rn_horizon){ .at_ns = earlier(r->horizon.at_ns, before.at_ns),
+                             .counted_ns = earlier(r->horizon.counted_ns, before.counted_ns) };
   r->has_heard_all = !awaits_lcore;
   r->is_open &= (r->horizon.at_ns != 0 || awaits_lcore) && now_ns < r->limit_ns;
   if (!r->is_open && cells.count > 0) /* it gets no further update to let the others close */

@@ -30,6 +30,9 @@ struct rn_running_call {
 struct rn_horizon {
   uint64_t at_ns;
   uint64_t counted_ns; /* the same, with RN_DRAIN_UNNAMED_NS */
+  /* When the drain began; 0: not known. A later stream without a deadline counts as a unary call,
+   * or each such child would make room for the next. */
+  uint64_t drain_ns;
 };
 
 /* Moves the horizon to the call's deadline, if that is later. */

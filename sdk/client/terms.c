@@ -56,6 +56,7 @@ static struct rn_terms *terms_alloc(size_t bytes) {
   t->is_cancelled = NULL;
   t->job = NULL;
   t->admit = NULL;
+  t->parent = NULL;
   t->has_parents_time = false;
   return t;
 }

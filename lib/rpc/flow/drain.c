@@ -18,7 +18,7 @@ void rn_rpc_server_add_holder(struct rn_rpc_server *v, struct rn_drain_holder ho
 static void look(struct rn_rpc_server *v) {
   struct rn_drain_state *d = &v->drain;
   const uint64_t now_ns = server_now(v);
-  struct rn_horizon h = { 0 };
+  struct rn_horizon h = { .drain_ns = d->rule.begun_ns };
   for (uint32_t i = 0; i < d->holder_count; i++)
     d->holders[i].add_calls(d->holders[i].ctx, &h);
   struct rn_horizon_cells cells = { 0 };

@@ -16,6 +16,7 @@
 
 #define ALLOWANCE   3U
 #define RECOVERY_MS 10000U
+#define COURSE_MS   2000U
 
 struct results {
   const struct day *day;
@@ -61,6 +62,12 @@ static bool holds(const struct results *r, uint32_t flow, int rule, struct count
   printf("seed=%" PRIu64 " rule %d, %s: %u of %u calls succeed, and %u with the oracle: %s\n",
          r->day->plan.seed, rule, day_method_name(f->service, f->method), n.ours, n.calls, n.ideal,
          n.text);
+  printf("  ours/the oracle's/all, for each %u ms from the trouble on:", COURSE_MS);
+  for (uint32_t at_ms = DAY_TROUBLE_MS; at_ms < DAY_MS; at_ms += COURSE_MS) {
+    const struct counts part = count(r, flow, at_ms, at_ms + COURSE_MS);
+    printf(" %u/%u/%u", part.ours, part.ideal, part.calls);
+  }
+  putchar('\n');
   return false;
 }
 

@@ -1,6 +1,7 @@
 /* tests/sim/bad_day/oracle.c: an ideal central queue, without a network and without the product.
  *
- * It knows each caller's patience, and gives a free slot to the oldest call that can still finish.
+ * It knows each caller's patience, and gives a free slot to the oldest try that can still finish.
+ * A user's second try is a new call to it, because nothing tells a server which try is the last.
  * It learns of a broken part after LEARN_CALLS failed calls or LEARN_MS, and of its recovery at
  * once. A process begins a batch as soon as it is idle, with as many calls as wait.
  *
@@ -149,6 +150,17 @@ static void begin(struct queue *q, uint32_t number) {
   }
 }
 
+static uint32_t oldest_try(const struct queue *q) {
+  uint32_t oldest = NONE;
+  for (uint32_t i = q->first; i < q->next; i++) {
+    const struct call *c = &q->calls[i];
+    if (c->state == WAITS && q->now_ms + q->job_ms < c->until_ms &&
+        (oldest == NONE || c->until_ms < q->calls[oldest].until_ms))
+      oldest = i;
+  }
+  return oldest;
+}
+
 static void step(struct queue *q, uint32_t flow) {
   const struct day *d = q->day;
   const bool kills = d->trouble == TROUBLE_VANISHES || day_loses_machine(d);
@@ -163,15 +175,14 @@ static void step(struct queue *q, uint32_t flow) {
                                        .until_ms = q->now_ms + q->flow->patience_ms };
   while (q->first < q->next && q->calls[q->first].state == OVER)
     q->first++;
-  bool has_room = true;
   for (uint32_t i = q->first; i < q->next; i++) {
-    struct call *c = &q->calls[i];
-    if (c->state != OVER && q->now_ms >= c->until_ms)
-      try_again(q, c);
-    if (has_room && c->state == WAITS && q->now_ms + q->job_ms < c->until_ms) {
-      begin(q, i);
-      has_room = c->state == RUNS;
-    }
+    if (q->calls[i].state != OVER && q->now_ms >= q->calls[i].until_ms)
+      try_again(q, &q->calls[i]);
+  }
+  for (uint32_t i = oldest_try(q); i != NONE; i = oldest_try(q)) {
+    begin(q, i);
+    if (q->calls[i].state != RUNS)
+      return;
   }
 }
 

@@ -19,7 +19,7 @@ static struct rn_running_call until(uint64_t seconds) {
 
 /* running: the lcore's only call; NULL: it has none. */
 static void look(uint32_t idx, const struct rn_running_call *running, uint64_t now_ns) {
-  struct rn_horizon own = { 0 };
+  struct rn_horizon own = { .drain_ns = NOW };
   if (running != NULL)
     rn_horizon_add(&own, *running);
   rn_last_resort_look(&lcores[idx], own, (struct rn_horizon_cells){ cells, sizeof(*cells), 2, idx },
@@ -54,6 +54,15 @@ TEST(a_child_may_end_a_little_after_its_parent) {
   drain_beside(until(60), 3600);
   assert_true(rn_last_resort_admits(&lcores[0], until(61), true, NOW));
   assert_false(rn_last_resort_admits(&lcores[0], until(62), true, NOW));
+}
+
+TEST(children_that_stream_do_not_hold_the_drain_for_each_other) {
+  const struct rn_running_call child = { .begun_ns = NOW + SECOND, .is_stream = true };
+  drain_beside(subscription, 3600);
+  assert_true(rn_last_resort_admits(&lcores[0], child, true, child.begun_ns));
+  look(1, &child, child.begun_ns);
+  look(0, NULL, child.begun_ns);
+  assert_false(rn_last_resort_admits(&lcores[0], child, true, child.begun_ns));
 }
 
 TEST(no_long_job_begins_that_the_limit_would_cut_off) {
