@@ -120,6 +120,7 @@ void rn_admission_answered(struct rn_admission *a, const struct rn_entry *e) {
       d->limit.most == 0)
     return;
   d->freed_ns = admission_now(a);
+  a->runners[e->runner].trial_ns = 0;
   if (d->limit.most != 0) {
     d->limit.elsewhere = rn_places_marked(&a->places, d->method, e->placed_ns);
     if (rn_limit_has_passed(&d->limit, e->placed_ns, d->freed_ns))

@@ -152,7 +152,8 @@ void rn_desk_init(struct rn_desk *d, struct rn_admission *a);
 void rn_admission_runner(struct rn_admission *a, uint32_t runner, struct rn_runner r);
 /* Whether the runner takes new calls from now on. */
 void rn_admission_open(struct rn_admission *a, uint32_t runner, bool is_open);
-/* Until then, the runner gets one call at a time, of all methods that declare places. */
+/* Until then, or until it has answered a call of this lcore, the runner gets one call at a time, of
+ * all methods that declare places. */
 void rn_admission_try(struct rn_admission *a, uint32_t runner, uint64_t until_ns);
 /* The runner serves the desk from now on. group: below RN_GROUPS, or RN_GROUP_FREE. */
 void rn_desk_serve(struct rn_desk *d, uint32_t runner, uint32_t group, uint32_t places);

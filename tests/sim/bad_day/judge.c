@@ -6,7 +6,9 @@
  *   3  From ten seconds after the oracle has recovered, it loses no more calls than with that.
  *   4  A call that an unmarked handler runs has no other run, and "has not run" is true.
  *
- * The first three allow for chance: ALLOWANCE calls, and a hundredth of those that are compared. */
+ * The first three allow for chance: ALLOWANCE calls, and a hundredth of those that are compared.
+ * If handlers fail, the second allows ERRORS_TO_LEARN calls. The oracle learns of that by the clock
+ * too, but a real system has only the errors, however few calls there are. */
 #include <inttypes.h>
 #include <rpcnet/context.h>
 #include <stdio.h>
@@ -14,9 +16,10 @@
 
 #include "day.h"
 
-#define ALLOWANCE   3U
-#define RECOVERY_MS 10000U
-#define COURSE_MS   2000U
+#define ALLOWANCE       3U
+#define ERRORS_TO_LEARN 10U
+#define RECOVERY_MS     10000U
+#define COURSE_MS       2000U
 
 struct results {
   const struct day *day;
@@ -57,7 +60,9 @@ static struct counts count(const struct results *r, uint32_t flow, uint32_t from
 static bool holds(const struct results *r, uint32_t flow, int rule, struct counts n) {
   const struct day_flow *f = &r->day->flows[flow];
   const uint32_t least = rule == 2 ? n.ideal - n.ideal / 10 : n.ideal;
-  if (n.ours + ALLOWANCE + n.calls / 100 >= least)
+  const bool learns = rule == 2 && r->day->trouble <= TROUBLE_FAILS_LATE;
+  if (n.ours + ALLOWANCE + n.calls / 100 >= least ||
+      (learns && n.ours + ERRORS_TO_LEARN >= n.ideal))
     return true;
   printf("seed=%" PRIu64 " rule %d, %s: %u of %u calls succeed, and %u with the oracle: %s\n",
          r->day->plan.seed, rule, day_method_name(f->service, f->method), n.ours, n.calls, n.ideal,

@@ -75,14 +75,14 @@ static uint32_t batch_ms(const struct queue *q, const struct slot *s) {
 
 static bool takes_calls(const struct queue *q, const struct slot *s) {
   const struct day *d = q->day;
-  if (s->call != NONE || restarts(q, s) || batch_ms(q, s) < q->now_ms)
+  if (s->call != NONE || restarts(q, s) || batch_ms(q, s) < q->now_ms ||
+      (d->trouble == TROUBLE_CRASHES && q->now_ms < q->started_ms[s->worker][s->process]))
     return false;
   if (!is_struck(q, s) || d->trouble == TROUBLE_SLOWS)
     return true;
-  if (d->scope == SCOPE_SERVICE && d->trouble <= TROUBLE_FAILS_LATE)
+  if (d->scope == SCOPE_SERVICE &&
+      (d->trouble <= TROUBLE_FAILS_LATE || d->trouble == TROUBLE_CRASHES))
     return true;
-  if (d->scope == SCOPE_SERVICE && d->trouble == TROUBLE_CRASHES)
-    return q->now_ms >= q->started_ms[s->worker][s->process];
   /* A node sees at once that a process has gone. */
   return !has_learnt(q) && (d->trouble != TROUBLE_VANISHES || day_loses_machine(d));
 }
@@ -163,7 +163,8 @@ static uint32_t oldest_try(const struct queue *q) {
 
 static void step(struct queue *q, uint32_t flow) {
   const struct day *d = q->day;
-  const bool kills = d->trouble == TROUBLE_VANISHES || day_loses_machine(d);
+  const bool kills =
+      d->trouble == TROUBLE_VANISHES || d->trouble == TROUBLE_CRASHES || day_loses_machine(d);
   for (struct slot *s = q->slots; s < q->slots + q->slot_count; s++) {
     if (s->call != NONE && kills && q->now_ms == DAY_TROUBLE_MS && is_struck(q, s))
       strike(q, s);

@@ -1,6 +1,7 @@
 /* tests/sim/harmless/run.c */
 #include "run.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,8 +10,10 @@
 #include <unistd.h>
 
 #include "harness/fixed.h"
+#include "lcores.h"
 #include "machine.h"
 #include "sys/log.h"
+#include "topo/topo.h"
 
 #define CPU_MOST_S 300U /* for one seed: ends a loop that never stops */
 
@@ -21,6 +24,14 @@ static void remove_sockets(const char *dir) {
     (void)unlink(path);
   }
   (void)rmdir(dir);
+}
+
+/* Lcores ring each other's bells by fixed numbers. Here they take turns anyway, and a bell must not
+ * land in another descriptor. */
+static void mute_bells(void) {
+  const int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
+  for (uint32_t i = 0; i < LCORES_MOST; i++)
+    must(dup2(nowhere, RN_TOPO_FD_LCORE(i)) < 0, "a bell");
 }
 
 uint32_t run_seeds(const struct seeds *seeds, seed_test *passes, const void *ctx) {
@@ -38,6 +49,7 @@ uint32_t run_seeds(const struct seeds *seeds, seed_test *passes, const void *ctx
     const pid_t child = fork();
     if (child == 0) {
       must(setrlimit(RLIMIT_CPU, &(struct rlimit){ CPU_MOST_S, CPU_MOST_S }), "a limit");
+      mute_bells();
       _exit(passes(ctx, seed, pki, dir) ? 0 : 1);
     }
     must(child < 0 || waitpid(child, &status, 0) != child, "a process");
