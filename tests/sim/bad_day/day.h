@@ -14,6 +14,9 @@
 #define DAY_DEFAULT_MS 30000U /* the client library's deadline */
 #define DAY_OVERLOADS  36U
 #define DAY_SLOWER     4U
+/* The calls in progress that a client and a gateway allow by default. */
+#define DAY_CLIENT_CALLS  4096U
+#define DAY_GATEWAY_CALLS 16384U
 
 /* The only method of FRONT calls the marked method of BACK. */
 enum day_service { SERVICE_BACK, SERVICE_SIDE, SERVICE_FRONT, SERVICE_COUNT };

@@ -2,6 +2,7 @@
  *
  * It knows each caller's patience, and gives a free slot to the oldest try that can still finish.
  * A user's second try is a new call to it, because nothing tells a server which try is the last.
+ * Its clients have as many calls in progress as ours allow.
  * It learns of a broken part after LEARN_CALLS failed calls or LEARN_MS, and of its recovery at
  * once. A process begins a batch as soon as it is idle, with as many calls as wait.
  *
@@ -150,6 +151,19 @@ static void begin(struct queue *q, uint32_t number) {
   }
 }
 
+static void arrive(struct queue *q, uint32_t flow) {
+  const struct day *d = q->day;
+  uint32_t room = q->flow->path == PATH_GATEWAY ? DAY_GATEWAY_CALLS : DAY_CLIENT_CALLS;
+  for (uint32_t i = q->first; i < q->next; i++)
+    room -= q->calls[i].state != OVER;
+  for (; q->next < d->call_count && d->calls[q->next].at_ms <= q->now_ms; q->next++) {
+    const bool waits = d->calls[q->next].flow == flow && room > 0;
+    room -= waits;
+    q->calls[q->next] = (struct call){ .state = waits ? WAITS : OVER,
+                                       .until_ms = q->now_ms + q->flow->patience_ms };
+  }
+}
+
 static uint32_t oldest_try(const struct queue *q) {
   uint32_t oldest = NONE;
   for (uint32_t i = q->first; i < q->next; i++) {
@@ -171,9 +185,7 @@ static void step(struct queue *q, uint32_t flow) {
     if (s->call != NONE && s->end_ms <= q->now_ms)
       finish(q, s);
   }
-  for (; q->next < d->call_count && d->calls[q->next].at_ms <= q->now_ms; q->next++)
-    q->calls[q->next] = (struct call){ .state = d->calls[q->next].flow == flow ? WAITS : OVER,
-                                       .until_ms = q->now_ms + q->flow->patience_ms };
+  arrive(q, flow);
   while (q->first < q->next && q->calls[q->first].state == OVER)
     q->first++;
   for (uint32_t i = q->first; i < q->next; i++) {

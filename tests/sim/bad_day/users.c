@@ -7,7 +7,6 @@
 #include "gateway/upstream.h"
 #include "play.h"
 
-#define GATEWAY_CALLS    16384U
 #define GATEWAY_LIMIT_MS 86400000U
 
 struct user {
@@ -152,7 +151,7 @@ static void open_client(struct users *u) {
   machine_server_text(PLAN_DIRECTORS, servers, sizeof(servers));
   if (path == PATH_GATEWAY) {
     options.connect_ms = RN_GW_CONNECT_MS;
-    options.calls = GATEWAY_CALLS;
+    options.calls = DAY_GATEWAY_CALLS;
   }
   u->client = path == PATH_CLUSTER ? rpcnet_cluster_open(servers, &options, NULL)
                                    : rpcnet_client_open(servers, &options);
