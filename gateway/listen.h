@@ -19,3 +19,7 @@ struct rn_gw_listeners {
 
 /* Opens the sockets of the options, or takes those of systemd. False: the reason is logged. */
 bool rn_gw_listen(const struct rn_gw_options *o, struct rn_gw_listeners *out);
+
+/* successor.c: whether another socket listens at the address of one of ours. True if that cannot be
+ * told. */
+bool rn_gw_has_successor(const struct rn_gw_listeners *all);

@@ -20,7 +20,6 @@
 #include "sys/udp.h"
 #include "gateway/listen.h"
 #include "gateway/sandbox.h"
-#include "gateway/successor.h"
 #include "gateway/tls.h"
 #include "gateway/upstream.h"
 

@@ -1,5 +1,5 @@
 /* gateway/successor.c: reads the tables of proc_net(5), which list listening sockets first. */
-#include "gateway/successor.h"
+#include "gateway/listen.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #define RN_OFFER_TAG        "rpcnet.methods"
-#define RN_LEAVING_TAG      "rpcnet.leaving" /* those of services that drain, and still admit calls */
+#define RN_LEAVING_TAG      "rpcnet.leaving" /* of services that drain, and still admit calls */
 #define RN_OFFER_WORDS      4u
 #define RN_OFFER_TEXT_BYTES 43u /* six bits in each character */
 

@@ -1,11 +1,8 @@
 /* dataplane/serve/proxy.c */
 #include "dataplane/serve/proxy.h"
 
-#include "cluster/balance/budget.h"
-#include "cluster/balance/hedge.h"
-#include "cluster/balance/leavers.h"
+#include "dataplane/serve/proxy_priv.h"
 #include "dataplane/serve/upstream.h"
-#include "dataplane/serve/worker_meters.h"
 #include "dataplane/trace.h"
 #include "util/err.h"
 #include "util/layout.h"
@@ -27,93 +24,6 @@
 /* A worker's meter counts a call as timed out if it is given up after this long in silence. */
 #define MUTE_CALL_NS   UINT64_C(50000000)
 #define MUTE_STREAM_NS UINT64_C(500000000)
-
-#define SEAT_BITS 20u
-#define SLOT_MASK ((1u << SEAT_BITS) - 1)
-#define SLOTS     (1u << 18) /* two for each call, and more, so that a place is not reused soon */
-
-/* One try of a call at a worker. Its number holds the place and how often that place was used, so
- * an old number is recognised as invalid. Places are reused in FIFO order. */
-struct slot {
-  struct rn_bal_ticket ticket;
-  uint32_t used; /* how often */
-  uint32_t next; /* the next free place */
-  uint16_t route;
-  uint16_t meter_idx; /* of the worker */
-  bool first;         /* the call's first worker */
-  bool mute;          /* the worker has sent no answer and no item */
-  bool timed_out;     /* the worker's answer says only that the call's time is over */
-  bool streaming;
-  bool to_leaver; /* the balancer knows nothing of it: the ticket has only its key and its time */
-};
-
-struct route {
-  struct rn_forward_route to;
-  struct rn_bal *bal; /* the director's */
-  struct rn_budget budget;
-  uint32_t percentile; /* of hedges; 0: none */
-  bool is_used;        /* by the configuration */
-};
-
-struct rn_proxy {
-  const struct rn_module_env *env;
-  struct rn_director *director;
-  struct rn_wheel *wheel;
-  struct rn_pool *pool;
-  struct rn_forward *forward;
-  struct route routes[RN_DIRECTOR_PLACES]; /* by their places at the director */
-  struct rn_hedge *hedges; /* of each route; used where a percentile is configured */
-  struct slot *slots;
-  uint32_t free_first, free_last, fresh; /* UINT32_MAX: none */
-  uint32_t seats_used;
-  struct rn_bal *in_use[RN_DIRECTOR_PLACES]; /* the balancers of the routes that are used */
-  uint32_t in_use_count;
-  struct rn_worker_meters meters;
-  uint64_t refreshed_ns;
-  struct rn_outcomes outcomes; /* `scope` is a route's place */
-  uint64_t name_seed;
-  struct rn_leavers leavers;
-  uint64_t refusers[RN_PROXY_REFUSERS]; /* the newest first */
-};
-
-/* ---- slots ---- */
-
-static struct slot *slot_take(struct rn_proxy *f, uint32_t *number) {
-  uint32_t place = f->free_first;
-  if (f->fresh < SLOTS) {
-    place = f->fresh++;
-    f->slots[place] = (struct slot){ 0 };
-  } else if (place == UINT32_MAX) {
-    return NULL;
-  } else {
-    f->free_first = f->slots[place].next;
-    f->free_last = f->free_first != UINT32_MAX ? f->free_last : UINT32_MAX;
-  }
-  if (f->free_first != UINT32_MAX) /* it was free for longest, so it is not in the cache */
-    __builtin_prefetch(&f->slots[f->free_first]);
-  struct slot *s = &f->slots[place];
-  s->used++;
-  *number = place | s->used << SEAT_BITS;
-  f->seats_used++;
-  return s;
-}
-
-static void slot_give(struct rn_proxy *f, uint32_t number) {
-  const uint32_t place = number & SLOT_MASK;
-  f->slots[place].next = UINT32_MAX;
-  if (f->free_last != UINT32_MAX)
-    f->slots[f->free_last].next = place;
-  else
-    f->free_first = place;
-  f->free_last = place;
-  f->seats_used--;
-}
-
-/* The slot with this number; NULL: another call has used it since. */
-static const struct slot *slot_of(const struct rn_proxy *f, uint32_t number) {
-  const struct slot *s = &f->slots[number & SLOT_MASK];
-  return (number ^ s->used << SEAT_BITS) >> SEAT_BITS == 0 ? s : NULL;
-}
 
 /* ---- outcomes, which all lcores share ---- */
 

@@ -14,6 +14,7 @@
 #include "machine.h"
 #include "sys/log.h"
 #include "topo/topo.h"
+#include "util/err.h"
 
 #define CPU_MOST_S 300U /* for one seed: ends a loop that never stops */
 
@@ -30,6 +31,7 @@ static void remove_sockets(const char *dir) {
  * land in another descriptor. */
 static void mute_bells(void) {
   const int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
+  RN_ASSERT(nowhere >= 0);
   for (uint32_t i = 0; i < LCORES_MOST; i++)
     must(dup2(nowhere, RN_TOPO_FD_LCORE(i)) < 0, "a bell");
 }

@@ -1,5 +1,5 @@
-/* cluster/balance/leavers.c */
-#include "cluster/balance/leavers.h"
+/* dataplane/serve/leavers.c */
+#include "dataplane/serve/leavers.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
-/* tests/unit/cluster/balance/test_leavers.c */
+/* tests/unit/dataplane/test_leavers.c */
 #include "rn_cases.h"
 
 #include <string.h>
 
-#include "cluster/balance/leavers.h"
+#include "dataplane/serve/leavers.h"
 
 static struct rn_leavers leavers;
 

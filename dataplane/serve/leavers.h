@@ -1,4 +1,4 @@
-/* cluster/balance/leavers.h: the workers that drain, or whose services do, and that still admit
+/* dataplane/serve/leavers.h: the workers that drain, or whose services do, and that still admit
  * calls as a last resort (wait/last_resort.h). They are in no route's set for those methods. */
 #pragma once
 #include "cluster/balance/worker_set.h"
