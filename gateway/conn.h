@@ -68,6 +68,7 @@ struct rn_gw_conn {
   bool monitors;                /* it came to --http */
   bool on_loopback, shook;
   bool drains;    /* it has been told to leave */
+  bool is_late;   /* it has come while a long call held the drain */
   bool paused;    /* the protocol wants no input now */
   bool finishing; /* it ends when all is sent */
   bool lingers;   /* all is sent */

@@ -26,11 +26,12 @@ static void on_limit(struct rn_timer *t) {
 }
 
 static void enter(struct rn_gw_loop *l, enum rn_gw_phase phase) {
-  if (l->drain.phase == RN_GW_SERVES) {
+  if (l->drain.phase == RN_GW_SERVES || !rn_timer_is_set(&l->drain.limit)) {
     rn_timer_init(&l->drain.limit, on_limit);
     rn_wheel_set(&l->wheel, &l->drain.limit, rn_gw_now(l) + l->options->drain_ns);
   }
   l->drain.phase = phase;
+  rn_list_append(&l->runnable, &l->catalog.waiting);
   RN_GW_EACH_CONN(c, l) {
     if (!c->drains)
       rn_gw_conn_drain(c);
@@ -42,11 +43,10 @@ void rn_gw_drain_finish(struct rn_gw_loop *l) { enter(l, RN_GW_DRAINS); }
 /* ---- the last resort ---- */
 
 static struct rn_running_call timing_of(const struct rn_gw_exchange *x) {
-  const bool is_named = x->deadline_ns != UINT64_MAX;
   return (struct rn_running_call){ .begun_ns = x->since_ns,
-                                   .deadline_ns = is_named ? x->deadline_ns : 0,
+                                   .deadline_ns = x->names_deadline ? x->deadline_ns : 0,
                                    .is_stream = x->streams || x->is_patient,
-                                   .is_unnamed = !is_named && !x->is_patient };
+                                   .is_unnamed = !x->names_deadline && !x->is_patient };
 }
 
 /* A balancer in front retries a refused connection, but not a refused call. So a drain that ends
@@ -66,6 +66,7 @@ static void look(struct rn_gw_loop *l) {
   rn_last_resort_look(&d->rule, own, d->cells, now_ns);
   if (d->rule.has_heard_all && !rn_last_resort_admits(&d->rule, usual, false, now_ns))
     d->is_closed = true;
+  rn_list_append(&l->runnable, &l->catalog.waiting);
   if (!d->is_closed)
     rn_wheel_set(&l->wheel, &d->look, now_ns + RN_DRAIN_LOOK_NS);
 }
@@ -82,13 +83,29 @@ void rn_gw_drain_stay(struct rn_gw_loop *l, struct rn_horizon_cell *cells) {
   look(l);
 }
 
-/* A request that crosses the start or the end of STAYS is served in any case. */
+bool rn_gw_drain_stays(const struct rn_gw_loop *l) {
+  return l->drain.rule.has_heard_all && !l->drain.is_closed;
+}
+
+/* A request that crosses the start of the drain is served in any case. One that crosses the end of
+ * STAYS is served unless it could hold the drain until its limit. */
 bool rn_gw_drain_admits(struct rn_gw_exchange *x) {
-  struct rn_gw_drain *d = &x->loop->drain;
-  if (!d->rule.has_heard_all || d->is_closed || x->conn->drains || x->is_health ||
-      rn_last_resort_admits(&d->rule, timing_of(x), false, rn_gw_now(x->loop)))
+  struct rn_gw_loop *l = x->loop;
+  if (l->drain.phase == RN_GW_SERVES || x->is_health)
     return true;
-  rn_gw_count(x->loop, RN_GW_LIMIT_DRAIN);
+  if (!x->conn->drains && !l->drain.rule.has_heard_all) { /* the next look wakes it */
+    rn_gw_exchange_await_catalog(x);
+    return false;
+  }
+  struct rn_last_resort rule = l->drain.rule;
+  x->conn->is_late = x->conn->is_late || (!x->conn->drains && rn_gw_drain_stays(l));
+  if (!rn_gw_drain_stays(l)) {
+    rule.is_open = true;
+    rule.horizon = (struct rn_horizon){ .at_ns = UINT64_MAX, .counted_ns = UINT64_MAX };
+  }
+  if (!x->conn->is_late || rn_last_resort_admits(&rule, timing_of(x), false, rn_gw_now(l)))
+    return true;
+  rn_gw_count(l, RN_GW_LIMIT_DRAIN);
   rn_gw_fail(x, RN_REASON_GATEWAY_DRAINING);
   return false;
 }

@@ -28,5 +28,7 @@ struct rn_gw_drain {
 void rn_gw_drain_stay(struct rn_gw_loop *l, struct rn_horizon_cell *cells);
 void rn_gw_drain_finish(struct rn_gw_loop *l);
 
-/* Whether x may begin its call, whose kind is known. If not, x has failed. */
+/* Whether a long call holds the drain, so that the port stays open. */
+bool rn_gw_drain_stays(const struct rn_gw_loop *l);
+/* Whether x may begin its call, whose kind is known. If not, x has failed, or runs again later. */
 bool rn_gw_drain_admits(struct rn_gw_exchange *x);

@@ -550,7 +550,8 @@ static void admit(struct rn_gw_exchange *x) {
   x->zipped = rn_http_request_is_zipped(r);
   /* librpcnet allows a day at most. A stream that asks for more gets no limit. */
   x->is_patient = r->timeout_ms != RN_HTTP_NO_TIMEOUT && r->timeout_ms >= DAY_MS;
-  if (r->timeout_ms < DAY_MS)
+  x->names_deadline = r->timeout_ms < DAY_MS;
+  if (x->names_deadline)
     x->deadline_ns = x->since_ns + r->timeout_ms * RN_NS_PER_MS;
   if (x->form->protocol == RN_HTTP_UNARY && r->length != RN_HTTP_NO_LENGTH)
     x->need = r->length;

@@ -50,7 +50,7 @@ struct rn_gw_exchange {
   const char *origin;
   char *method; /* from then on */
   struct rn_gw_types *types;
-  bool zipped, is_known, is_doubted, is_patient, is_health, is_counted;
+  bool zipped, is_known, is_doubted, is_patient, names_deadline, is_health, is_counted;
   bool streams, sends_events;
   bool exists;      /* as the server has said, although its list lacks the method */
   bool has_asked;   /* and the method is not away */

@@ -204,12 +204,13 @@ static bool stay(struct gateway *g) {
     const uint32_t signo = await_event(g, STAY_MS, &has_connection);
     if (signo == SIGTERM || signo == SIGINT)
       return false;
-    if (!has_connection && rn_sys_now_ns() < asked_ns + (LOOK_MS * RN_NS_PER_MS))
-      continue;
-    if (rn_gw_has_successor(&g->listeners))
-      break;
-    asked_ns = rn_sys_now_ns();
-    accept_all(g);
+    if (rn_sys_now_ns() >= asked_ns + ((has_connection ? STAY_MS : LOOK_MS) * RN_NS_PER_MS)) {
+      if (rn_gw_has_successor(&g->listeners))
+        break;
+      asked_ns = rn_sys_now_ns();
+    }
+    if (has_connection)
+      accept_all(g);
   }
   return true;
 }

@@ -175,8 +175,7 @@ void rn_apps_settle_tags(struct rn_apps *a) {
   char key[RN_TAG_MAX + 1], value[RN_TAG_MAX + 1];
   struct rn_bin_str k, v;
   uint16_t pos = 0;
-  const struct rn_offer leaving = leaving_of(a);
-  if (rn_apps_are_serving(a) || !rn_offer_is_empty(&leaving))
+  if (rn_apps_are_serving(a))
     a->served_ns = now_ns;
   /* The tags outlast a quick restart of the application. */
   const uint64_t kept_ns =

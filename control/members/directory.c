@@ -217,6 +217,9 @@ void rn_directory_leaver(struct rn_directory *d, const struct rn_member *member)
                                    .addr = member->about->addr,
                                    .is_whole = member->state == RN_SWIM_LEFT };
   const struct rn_tags *tags = &member->about->tags;
+  bool is_bad;
+  if (rn_worker_draining(tags) || rn_worker_weight(tags, &is_bad) == 0) /* an operator's wish */
+    return;
   for (uint32_t i = 0; i < d->node->topo.lcore_count; i++) {
     if (rn_ring_used(&d->node->lcores[i].to) < AWAY_IN_RING)
       (void)rn_node_try(d->node, i, RN_MSG_LEAVER, &m, tags, sizeof(*tags));

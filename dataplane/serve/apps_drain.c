@@ -71,7 +71,7 @@ uint64_t apps_drain_last_resorts(void *ctx, const struct rn_entry *e) {
   const struct app_call *c = RN_LIST_ENTRY(e, struct app_call, entry);
   struct rn_context x;
   uint64_t admitting = 0;
-  if (e->is_claim || e->no_queue)
+  if (e->is_claim || (e->no_queue && !e->is_guest))
     return 0;
   rn_call_context(c->rpc, &x);
   for (uint64_t left = (x.has & RN_HAS(STANDBY)) == 0 ? e->desk->leavers : 0; left != 0;
@@ -86,8 +86,9 @@ uint64_t apps_drain_last_resorts(void *ctx, const struct rn_entry *e) {
 }
 
 void apps_drain_keep(struct apps *a, struct app_call *c) {
-  c->entry.no_queue = false;
-  c->entry.no_queue = c->method->desk.runners == 0 && apps_drain_last_resorts(a, &c->entry) == 0;
+  c->entry.is_guest = true; /* the question is only about such calls */
+  if (c->method->desk.runners == 0 && apps_drain_last_resorts(a, &c->entry) == 0)
+    c->entry.is_guest = false;
 }
 
 void apps_drain_reset(struct apps *a, const struct attached *app) {

@@ -422,7 +422,7 @@ void apps_drain_reset(struct apps *a, const struct attached *app);
 void apps_drain_node(struct apps *a);
 /* The attachment has left, but is a last resort for up to left_ns. 0 ends that, or forbids it. */
 void apps_drain_attached(struct apps *a, struct attached *app, uint64_t left_ns);
-/* A director has no other worker for c. So c waits here, if a service will take it. */
+/* A director has no other worker for c. So c may wait here, if a service will take it. */
 void apps_drain_keep(struct apps *a, struct app_call *c);
 /* rn_admission_ops.last_resorts */
 uint64_t apps_drain_last_resorts(void *ctx, const struct rn_entry *e);

@@ -112,10 +112,10 @@ static void choose(struct describe *d, uint32_t place, uint64_t method_key, uint
   }
 }
 
-static void choose_refusers(struct describe *d, uint32_t place) {
+static void choose_refusers(struct describe *d, uint32_t place, const char *method, size_t len) {
   const struct rn_worker_set *set = rn_worker_set(rn_director_bal(d->director, place));
   for (uint32_t i = 0; i < RN_PROXY_REFUSERS && d->chosen_count < ASKED_MOST; i++) {
-    const struct rn_bal_worker *w = worker_in(set, rn_proxy_refusers(d->proxy)[i]);
+    const struct rn_bal_worker *w = worker_in(set, rn_proxy_refuser(d->proxy, i, method, len));
     if (w != NULL && rn_pool_ready(rn_proxy_pool(d->proxy), &w->addr) > 0 &&
         !stand_for(d->chosen, d->chosen_count, w, UINT32_MAX))
       d->chosen[d->chosen_count++] = w;
@@ -356,7 +356,7 @@ static void ask_about(struct describe *d, struct rn_call *c, const char *method,
   if (!is_announced && !has_gone && !d->is_for_mark)
     choose(d, place, 0, ASKED_ALIKE);
   if (rn_rpc_schema(c) != 0)
-    choose_refusers(d, place);
+    choose_refusers(d, place, method, len);
   if (d->is_for_mark && rn_director_cfg(d->director, place, false)->idempotent)
     rn_call_reply(c, RN_MARK_ROUTE, strlen(RN_MARK_ROUTE));
   else if (d->chosen_count > 0)

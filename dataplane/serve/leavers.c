@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-static void add_offer(struct rn_leaver *to, const char *tag) {
+static void add_offer(struct rn_leaver *to, const struct rn_tags *tags, const char *tag) {
   struct rn_bin_str text = { "", 0 };
-  (void)rn_tags_get(&to->tags, (struct rn_bin_str){ tag, strlen(tag) }, &text);
+  (void)rn_tags_get(tags, (struct rn_bin_str){ tag, strlen(tag) }, &text);
   const struct rn_offer more = rn_offer_read(text.p, text.len);
   for (size_t i = 0; i < RN_OFFER_WORDS; i++)
     to->worker.offer.bits[i] |= more.bits[i];
@@ -17,11 +17,13 @@ void rn_leavers_note(struct rn_leavers *l, const struct rn_leaver *heard, bool i
   struct rn_leaver *to = l->of;
   for (struct rn_leaver *at = to; at < l->of + RN_LEAVERS && to->worker.key != key; at++)
     to = at->until_ns < to->until_ns || at->worker.key == key ? at : to;
-  l->until_ns = now_ns + RN_LEAVER_NS;
-  *to = (struct rn_leaver){ { .key = key, .addr = heard->worker.addr }, heard->tags, l->until_ns };
-  add_offer(to, RN_LEAVING_TAG);
+  if (to->worker.key != key || now_ns >= to->until_ns)
+    to->tags = heard->tags;
+  to->worker = (struct rn_bal_worker){ .key = key, .addr = heard->worker.addr };
+  to->until_ns = l->until_ns = now_ns + RN_LEAVER_NS;
+  add_offer(to, &heard->tags, RN_LEAVING_TAG);
   if (is_whole)
-    add_offer(to, RN_OFFER_TAG);
+    add_offer(to, &heard->tags, RN_OFFER_TAG);
 }
 
 const struct rn_bal_worker *rn_leavers_pick(struct rn_leavers *l, const struct rn_tags *wanted,

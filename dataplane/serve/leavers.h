@@ -10,7 +10,7 @@
 
 struct rn_leaver {
   struct rn_bal_worker worker; /* its key, its address, and the methods that it still admits */
-  struct rn_tags tags;
+  struct rn_tags tags;         /* the first that were heard: it drops apps.tags while it drains */
   uint64_t until_ns;
 };
 

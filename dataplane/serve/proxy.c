@@ -6,6 +6,7 @@
 #include "dataplane/trace.h"
 #include "util/err.h"
 #include "util/layout.h"
+#include "wait/name_key.h"
 #include "wait/retry.h"
 #include "wire/rpc.h"
 
@@ -20,7 +21,8 @@
 #define REPLAY_BYTES   65536u
 #define WARM_WORKERS   1024u /* with more workers, none is dialled before there is a call */
 #define AFFINITY_BYTES 64u   /* first bytes of the parameters that go into the affinity key */
-#define REFRESH_NS     UINT64_C(250000000) /* of the workers' meters */
+#define REFRESH_NS     UINT64_C(250000000)  /* of the workers' meters */
+#define REFUSER_NS     UINT64_C(5000000000) /* a caller asks for the description at once */
 /* A worker's meter counts a call as timed out if it is given up after this long in silence. */
 #define MUTE_CALL_NS   UINT64_C(50000000)
 #define MUTE_STREAM_NS UINT64_C(500000000)
@@ -249,12 +251,13 @@ static void count_error(struct rn_proxy *f, struct slot *s, enum rn_bal_reply re
     rn_worker_meters_ejected(&f->meters, s->meter_idx);
 }
 
-static void note_refuser(struct rn_proxy *f, uint64_t key) {
+static void note_refuser(struct rn_proxy *f, const struct rn_bal_ticket *t) {
   uint32_t at = 0;
-  while (at < RN_PROXY_REFUSERS - 1 && f->refusers[at] != key)
+  while (at < RN_PROXY_REFUSERS - 1 &&
+         (f->refusers[at].worker_key != t->key || f->refusers[at].method_key != t->method))
     at++;
   memmove(f->refusers + 1, f->refusers, at * sizeof(f->refusers[0]));
-  f->refusers[0] = key;
+  f->refusers[0] = (struct refuser){ t->key, t->method, rn_wheel_now(f->wheel) };
 }
 
 static bool on_replied(void *ctx, uint32_t worker, const struct rn_forward_reply *r) {
@@ -269,7 +272,7 @@ static bool on_replied(void *ctx, uint32_t worker, const struct rn_forward_reply
     return false;
   }
   if (r->refuses_schema)
-    note_refuser(f, s->ticket.key);
+    note_refuser(f, &s->ticket);
   s->timed_out = r->code == RPCNET_CODE_DEADLINE_EXCEEDED &&
                  (r->is_answer || rn_code_of_text(r->text, r->text_bytes) == r->code);
   if (s->timed_out)
@@ -559,7 +562,13 @@ int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director
 
 struct rn_pool *rn_proxy_pool(struct rn_proxy *f) { return f->pool; }
 struct rn_forward *rn_proxy_forward(struct rn_proxy *f) { return f->forward; }
-const uint64_t *rn_proxy_refusers(const struct rn_proxy *f) { return f->refusers; }
+
+uint64_t rn_proxy_refuser(const struct rn_proxy *f, uint32_t idx, const char *method, size_t len) {
+  const struct refuser *r = &f->refusers[idx];
+  const bool fits = r->method_key == method_key(f->name_seed, method, len, false) ||
+                    r->method_key == method_key(f->name_seed, method, len, true);
+  return fits && rn_wheel_now(f->wheel) < r->at_ns + REFUSER_NS ? r->worker_key : 0;
+}
 
 int rn_proxy_check(const struct rn_proxy *f) {
   uint32_t free_count = 0;

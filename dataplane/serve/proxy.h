@@ -19,10 +19,10 @@ int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director
 struct rn_pool *rn_proxy_pool(struct rn_proxy *f);
 struct rn_forward *rn_proxy_forward(struct rn_proxy *f);
 
-/* The keys of the workers that have last refused a call for its schema; 0: none. Gossip may not yet
- * have told that they serve its method. */
+/* The key of a worker that has just refused a call of this method for its schema, or 0. Gossip may
+ * not yet have told that it serves the method. idx: below RN_PROXY_REFUSERS. */
 #define RN_PROXY_REFUSERS 8U
-const uint64_t *rn_proxy_refusers(const struct rn_proxy *f);
+uint64_t rn_proxy_refuser(const struct rn_proxy *f, uint32_t idx, const char *method, size_t len);
 
 /* Call when the workers of the route at this place have changed. The new ones may be dialled at
  * once, even if earlier dials failed. Some connections to each worker are made before there are

@@ -51,7 +51,9 @@ struct rn_proxy {
   struct rn_outcomes outcomes; /* `scope` is a route's place */
   uint64_t name_seed;
   struct rn_leavers leavers;
-  uint64_t refusers[RN_PROXY_REFUSERS]; /* the newest first */
+  struct refuser {
+    uint64_t worker_key, method_key, at_ns;
+  } refusers[RN_PROXY_REFUSERS]; /* the newest first */
 };
 
 /* ---- slots ---- */

@@ -11,8 +11,9 @@
 
 /* A backlog is for jobs of less than this many round trips. Longer ones lose 3 % without it. */
 #define BACKLOG_TRIPS 32u
-#define TRIP_MORE_NS  UINT64_C(250000)   /* a round trip takes this much more, for waking up */
-#define BACKLOG_NS    UINT64_C(20000000) /* it may stand still for this long, and two jobs */
+#define TRIP_MORE_NS  UINT64_C(250000)     /* a round trip takes this much more, for waking up */
+#define BACKLOG_NS    UINT64_C(20000000)   /* it may stand still for this long, and two jobs */
+#define GUEST_NS      UINT64_C(1000000000) /* then its dispatcher may have found another worker */
 
 static void on_look(struct rn_timer *t) {
   RN_LIST_ENTRY(t, struct rn_admission, look)->places.is_due = true;
@@ -187,7 +188,8 @@ static void on_timer(struct rn_timer *t) {
   struct rn_entry *e = RN_LIST_ENTRY(t, struct rn_entry, timer);
   struct rn_admission *a = e->desk->admission;
   const uint64_t now_ns = admission_now(a);
-  if (!e->is_claim && now_ns < moves_until_ns(e->desk) && (e->desk->runners & a->open) != 0) {
+  if (!e->is_claim && !e->is_guest && now_ns < moves_until_ns(e->desk) &&
+      (e->desk->runners & a->open) != 0) {
     rn_wheel_set(a->p.wheel, t, moves_until_ns(e->desk));
   } else if (!e->is_claim) {
     send_away(a, e, refusal(a, e, RN_TURNED_BACK));
@@ -295,13 +297,14 @@ static __attribute__((noinline)) enum rn_verdict arrive(struct rn_admission *a,
   a->stats.limited += d->limit.most != 0;
   if (rn_limit_is_for_all(&d->limit))
     rn_places_mark(&a->places, d->method, d->limit.most / RN_LIMIT_ONE, admission_now(a));
-  const uint32_t most = e->no_queue ? backlog_most(a, e) : UINT32_MAX;
+  const uint32_t most = e->no_queue && !e->is_guest ? backlog_most(a, e) : UINT32_MAX;
   if (most == 0 || (claim == NULL && backlog_of(d) >= most))
     return refusal(a, e, RN_TURNED_BACK);
   if (!join(a, e, e->w.since_ns))
     return refusal(a, e, RN_QUEUE_FULL);
   if (e->no_queue)
-    rn_wheel_set(a->p.wheel, &e->timer, moves_until_ns(d));
+    rn_wheel_set(a->p.wheel, &e->timer,
+                 e->is_guest ? admission_now(a) + GUEST_NS : moves_until_ns(d));
   a->stats.waiting++;
   a->stats.waited++;
   return RN_WAITS;

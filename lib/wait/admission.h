@@ -65,6 +65,7 @@ struct rn_desk {
 struct rn_entry {
   struct rn_desk *desk;
   bool no_queue;  /* a dispatcher's call that can be turned back */
+  bool is_guest;  /* with no_queue: it has no other worker now, and so waits here for a while */
   bool is_stream; /* its client decides how long it lasts */
   bool is_claim;
   bool has_spoken; /* stream: its handler has sent an item */

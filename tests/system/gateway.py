@@ -334,7 +334,7 @@ def a_drain_takes_the_calls_that_cross_it(scene):
 
 
 def is_refused(gateway):
-    with contextlib.suppress(ConnectionRefusedError), connect(gateway):
+    with contextlib.suppress(ConnectionRefusedError, ConnectionResetError), connect(gateway):
         return False
     return True
 
@@ -350,6 +350,23 @@ def held_drain(scene, *options):
         yield gateway
         check(call.is_active(), "the stream was cut off")
         call.cancel()
+        same(gateway.process.wait(PATIENCE_S), 0)
+
+
+@case
+def a_late_stream_does_not_slip_in_when_the_port_closes(scene):
+    with scene.own("--threads", "1") as gateway, channel(gateway) as ch:
+        call = ch.unary_stream("/t.T/Items")(order(count=100_000, sleep=0.2))
+        next(call)
+        gateway.process.terminate()
+        until(lambda: b"the gateway drains" in post(gateway, "/t.T/Items", envelope(order(count=1)), STREAM)[2], PATIENCE_S, "a stream is refused")
+        with connect(gateway) as late, contextlib.suppress(ConnectionError):  # its time is over on a slow machine
+            same(post(gateway, "/t.T/Answer", order())[0], 200)  # so the earlier connection is accepted too
+            call.cancel()
+            until(lambda: is_refused(gateway), PATIENCE_S, "the gateway closes its port")
+            body = envelope(order(count=1, bytes=1000))
+            late.sendall(b"POST /t.T/Items HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/connect+json\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+            check(bytes(1000) not in late.makefile("rb").read(), "the stream was served")
         same(gateway.process.wait(PATIENCE_S), 0)
 
 
@@ -372,8 +389,13 @@ def a_lone_gateway_answers_while_a_stream_holds_its_drain(scene):
 def a_drain_behind_a_balancer_closes_the_port(scene):
     with held_drain(scene, "--behind-balancer") as gateway:
         check(is_refused(gateway), "the gateway still listens")
-    with held_drain(scene, "--drain-timeout", "15s") as gateway:  # too short for a unary call without a deadline
-        until(lambda: is_refused(gateway), 10, "the gateway closes its port")
+    with scene.own() as gateway, channel(gateway) as ch:  # this call ends too soon for a unary one without a deadline
+        call = ch.unary_unary("/t.T/Hang").future(b"soon")
+        scene.service.awaits("began soon")
+        gateway.process.terminate()
+        until(lambda: is_refused(gateway), PATIENCE_S, "the gateway closes its port")
+        check(call.cancel(), f"the call has ended: {call}")
+        same(gateway.process.wait(PATIENCE_S), 0)
 
 
 @case

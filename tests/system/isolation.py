@@ -56,6 +56,11 @@ def start(fleet, *arguments, workers=1):
     return fleet.services[fleet.workers[0]][0]
 
 
+def start_worker(fleet):
+    (node := fleet.add_worker(*COMMAND)).start()
+    return node
+
+
 def client_of(node, **options):
     import rpcnet
 
@@ -134,6 +139,23 @@ async def a_lone_part_answers_while_a_subscription_holds_its_drain(fleet, part):
         check(late.cancel(), "a new subscription has not waited")
         await asyncio.wait([late])
     check(await asyncio.to_thread(process.wait, PATIENCE_S) == 0, "the drain has failed")
+
+
+@case
+async def calls_that_wait_at_a_draining_service_move_to_its_successor(fleet):
+    service, client = start(fleet), client_of(fleet.director)
+    async with client.stream("watch") as watch:
+        await anext(watch)
+        service.process.terminate()
+        await eventually(lambda: "leaving" in fleet.workers[0].ctl("apps"), "the drain begins")
+        long = asyncio.create_task(client.call("embed", str(fleet.gate)))
+        await eventually(lambda: "began" in service.log(), "a batch begins")
+        later = [asyncio.create_task(client.call("embed", "/")) for _ in range(5)]
+        await eventually(lambda: fleet.workers[0].total("queue", "waiting"), "calls wait at the worker")
+        fleet.serve(await asyncio.to_thread(start_worker, fleet))
+        check(await asyncio.gather(*later) == [b"/"] * 5, "a response is wrong")
+        fleet.gate.touch()
+        await long
 
 
 if __name__ == "__main__":

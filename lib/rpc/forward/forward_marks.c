@@ -8,7 +8,8 @@ void marks_begin(struct fwd_call *k, const struct rn_rpc_arrival *a) {
   const struct rn_forward *f = k->f;
   const bool may_retry = k->route->tries > 1;
   k->traits = a->context.traits;
-  k->met_older = k->met_leaver = false;
+  k->met_older = false;
+  k->leavers = LEAVERS_NOW;
   k->repeats = may_retry && (k->route->cfg->idempotent || (k->traits & RN_TRAIT_REPEATS) != 0);
   k->marking = MARKING_NONE;
   if (k->repeats || a->kind != RN_HANDLER_UNARY)
@@ -63,6 +64,5 @@ bool marks_failed(struct fwd_try *t, struct rn_setback s) {
   if (k->marking != MARKING_TRIED)
     return false;
   k->marking = MARKING_NONE;
-  k->met_leaver = k->met_leaver && !t->to_leaver;
   return true;
 }

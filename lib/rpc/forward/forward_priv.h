@@ -160,6 +160,9 @@ enum fwd_marking {
   MARKING_REQUIRED, /* only marked ones */
 };
 
+/* Whether a call may go to a draining worker: now, at the next news of one, or no more. */
+enum fwd_leavers { LEAVERS_NOW, LEAVERS_LATER, LEAVERS_NEVER };
+
 struct fwd_call {
   struct rn_forward *f;
   struct rn_quic_stream *client; /* NULL: closed */
@@ -209,7 +212,7 @@ struct fwd_call {
   bool repeats;         /* the route or the client lets it run twice */
   bool may_have_run;    /* a try that has ended may have started a handler */
   bool met_older;       /* a worker that does not know RN_TRAIT_IF_MARKED was lost or left out */
-  bool met_leaver;      /* it has gone to a draining worker, which it does only once */
+  uint8_t leavers;      /* enum fwd_leavers */
   bool counted;         /* in route->in_flight */
   bool has_empty;       /* the request has an empty item */
   bool has_flow;        /* `flow` is initialised */
@@ -249,6 +252,7 @@ struct rn_forward {
   struct rn_share *window_share; /* credit beyond first windows, in bytes */
   struct rn_credit_pool credits; /* keeps the books of window_share */
   bool drains;
+  uint64_t leavers_ns; /* of the last rn_forward_try_leavers */
   struct rn_marks marks;
   struct fwd_caller {
     uint32_t chunks;

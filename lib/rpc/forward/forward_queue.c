@@ -105,12 +105,13 @@ static void start(struct fwd_call *k, const struct rn_dispatch_choice *c, bool t
 static void try_leaver(struct fwd_call *k) {
   struct rn_forward *f = k->f;
   uint8_t head[HEAD_BYTES];
-  if (k->place != PLACE_QUEUED || k->met_leaver || k->job.most != 0 || f->ops->pick_leaver == NULL)
+  if (k->place != PLACE_QUEUED || k->leavers != LEAVERS_NOW || k->job.most != 0 ||
+      f->ops->pick_leaver == NULL)
     return;
   const struct rn_forward_question q = try_question(k, NULL, head);
   if (f->ops->pick_leaver(f->ctx, &q, &f->picked, &f->picked_addr) != RN_OK)
     return;
-  k->met_leaver = true;
+  k->leavers = LEAVERS_NEVER;
   f->stats.to_leavers++;
   rn_dispatch_leave(f->dispatch, &k->job);
   start(k, &(struct rn_dispatch_choice){ .count = RN_PLACES_NONE }, true);
@@ -275,9 +276,17 @@ static void reroute(struct fwd_call *k) {
 
 void rn_forward_reroute(struct rn_forward *f) { for_each_waiting(f, reroute); }
 
+static void try_leaver_again(struct fwd_call *k) {
+  if (k->leavers == LEAVERS_LATER)
+    k->leavers = LEAVERS_NOW;
+  try_leaver(k);
+}
+
 void rn_forward_try_leavers(struct rn_forward *f) {
-  if (!rn_dispatch_is_idle(f->dispatch))
-    for_each_waiting(f, try_leaver);
+  if (rn_dispatch_is_idle(f->dispatch) || forward_now(f) < f->leavers_ns + RN_QUEUE_LOOK_NS)
+    return;
+  f->leavers_ns = forward_now(f);
+  for_each_waiting(f, try_leaver_again);
 }
 
 void rn_forward_drain(struct rn_forward *f) {

@@ -347,6 +347,8 @@ bool try_again(struct fwd_try *t, struct rn_setback s, enum rn_forward_outcome h
   const bool has_request = k->replay != REPLAY_NONE || (k->req.base == 0 && t->sent == 0);
   const bool drops_trait = marks_failed(t, s);
   const bool is_full = s.kind == RN_SETBACK_FULL || drops_trait;
+  if (t->to_leaver && is_full)
+    k->leavers = drops_trait ? LEAVERS_NOW : LEAVERS_LATER;
   /* A call that has not run yet goes back to its client, which drops the trait. */
   const bool goes_back = s.kind == RN_SETBACK_UNMARKED && !drops_trait && retry.attempts == 0;
   const struct rn_retry_call call = {

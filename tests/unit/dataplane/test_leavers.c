@@ -48,6 +48,17 @@ TEST(a_leaver_gets_only_the_methods_that_drain_and_only_of_its_routes) {
   assert_int_equal(pick("a", "other", 4), 0);
 }
 
+TEST(it_stays_in_its_routes_when_it_drops_their_tags) {
+  struct rn_leaver untagged = { .worker.key = 7 };
+  leavers = (struct rn_leavers){ 0 };
+  hear(7, false, 1);
+  offer(&untagged.tags, RN_LEAVING_TAG, "render");
+  rn_leavers_note(&leavers, &untagged, false, 2);
+  assert_int_equal(pick("a", "render", 3), 7);
+  rn_leavers_note(&leavers, &untagged, false, 2 + RN_LEAVER_NS);
+  assert_int_equal(pick("a", "render", 3 + RN_LEAVER_NS), 0);
+}
+
 TEST(leavers_take_turns_until_one_falls_silent) {
   leavers = (struct rn_leavers){ 0 };
   hear(1, true, 1);
