@@ -4,8 +4,9 @@ usage: python_jobs.py serve STACK PORT CERTS PLACES JOB_S
        python_jobs.py call STACK PORT CERTS
 
 STACK is rpcnet or grpcio. Each prints "ready". A client then reads loads, one line of JSON each: the times at which calls are due, their
-deadline, and their tries. It prints when each call began and ended, and whether it succeeded. With a JOB_S of 0, each call
-names its own job time, from the load's `jobs`. grpcio also serves without TLS, at PORT + 100."""
+deadline, their tries, and whether they hang up instead of naming that deadline. It prints
+when each call began and ended, and whether it succeeded. With a JOB_S of 0, each call names its own job time, from the load's `jobs`.
+grpcio also serves without TLS, at PORT + 100."""
 import asyncio
 import json
 import os
@@ -31,7 +32,7 @@ async def serve(stack: str, port: str, certs: Path, places: int, job_s: float) -
 
         os.environ["RPCNET_DEV"] = port
         service = rpcnet.Service(threads=places)
-        service.method("job")(job)
+        service.method("Bench.job")(job)
         await service.start()
     else:
         import grpc
@@ -49,7 +50,7 @@ def connect(stack: str, port: str, certs: Path) -> tuple[Caller, type[Exception]
     if stack == "rpcnet":
         import rpcnet
 
-        return partial(rpcnet.AsyncClient(f"127.0.0.1:{port}").call, "job"), rpcnet.Error
+        return partial(rpcnet.AsyncClient(f"127.0.0.1:{port}").call, "Bench.job"), rpcnet.Error
     import grpc
 
     options = [("grpc.ssl_target_name_override", "localhost"), ("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1),
@@ -58,22 +59,22 @@ def connect(stack: str, port: str, certs: Path) -> tuple[Caller, type[Exception]
     return channel.unary_unary("/Bench/job"), grpc.RpcError
 
 
-async def succeeds(connection: tuple[Caller, type[Exception]], deadline_s: float, job_s: float = 0) -> bool:
+async def succeeds(connection: tuple[Caller, type[Exception]], deadline_s: float, job_s: float = 0, hangs_up: bool = False) -> bool:
     call, error = connection
     began_s = time.monotonic()
     try:
-        await call(b"%g" % job_s, timeout=deadline_s)
-    except error:
+        await (asyncio.wait_for(call(b"%g" % job_s), deadline_s) if hangs_up else call(b"%g" % job_s, timeout=deadline_s))
+    except (error, TimeoutError):
         return False
     return time.monotonic() - began_s <= deadline_s
 
 
 async def offer(connections: list[tuple[Caller, type[Exception]]], due: list[float], deadline_s: float, tries: int,
-                jobs: list[float] | None = None) -> list[tuple[float, float, bool]]:
+                jobs: list[float] | None = None, hangs_up: bool = False) -> list[tuple[float, float, bool]]:
     async def one(index: int) -> tuple[float, float, bool]:
         began_s, ok = time.monotonic(), False
         for _ in range(tries):
-            ok = ok or await succeeds(connections[index % CONNECTIONS], deadline_s, jobs[index] if jobs else 0)
+            ok = ok or await succeeds(connections[index % CONNECTIONS], deadline_s, jobs[index] if jobs else 0, hangs_up)
         return began_s - start_s, time.monotonic() - start_s, ok
 
     start_s, tasks = time.monotonic(), []

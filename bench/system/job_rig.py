@@ -61,9 +61,16 @@ def haproxy(work: str, port: int, servers: list[int], places: int, queue: str) -
     return Program(f"{path}.log", "haproxy", "-db", "-f", path)
 
 
+def gateway(work: str, port: int, director: int, stack: ExitStack) -> Any:
+    program = stack.enter_context(Program(f"{work}/gateway.log", f"{BUILD}/gateway/rpcnet-gateway", "--listen", f"127.0.0.1:{port}", "--allow", "Bench.*",
+                                          "--tls-cert", f"{work}/tls/node.crt", "--tls-key", f"{work}/tls/node.key", f"127.0.0.1:{director}"))
+    program.awaits("serves at")
+    return program
+
+
 class Caller:
     def __init__(self, kind: str, port: int, work: str, stack: ExitStack) -> None:
-        self.port = port
+        self.port, self.hangs_up = port, False
         self.client = subprocess.Popen([*PROGRAM, "call", kind, str(port), f"{work}/tls"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1)
         stack.callback(self.client.kill)
         self.line()
@@ -73,7 +80,7 @@ class Caller:
         return self.client.stdout.readline() or sys.exit(f"the client of port {self.port} has failed")
 
     def offer(self, due: list[float], deadline_s: float, tries: int = 1, jobs: list[float] | None = None) -> list[Call]:
-        print(json.dumps({"due": due, "deadline_s": deadline_s, "tries": tries, "jobs": jobs}), file=self.client.stdin)
+        print(json.dumps({"due": due, "deadline_s": deadline_s, "tries": tries, "jobs": jobs, "hangs_up": self.hangs_up}), file=self.client.stdin)
         return [Call(due_s, *rest) for due_s, rest in zip(due, json.loads(self.line()), strict=True)]
 
 
