@@ -4,6 +4,8 @@
 #include "util/err.h"
 #include "util/require.h"
 
+#define PROMOTED_AT_ONCE 8U
+
 /* The first call of the client's caller after w; NULL: the ring is back at `head`. */
 static struct rn_queue_entry *next_caller(const struct rn_queue_entry *head,
                                           const struct rn_queue_entry *w) {
@@ -109,7 +111,7 @@ void rn_turns_join(struct rn_turns *t, struct rn_queue_entry *w, uint64_t turn_n
   }
 }
 
-void rn_turns_leave(struct rn_turns *t, struct rn_queue_entry *w) {
+static void take_out(struct rn_turns *t, struct rn_queue_entry *w) {
   struct rn_queue_entry **link = link_of(t, w->client), *first = first_of(*link, &w->key);
   RN_ASSERT(first != NULL);
   t->count--;
@@ -124,6 +126,29 @@ void rn_turns_leave(struct rn_turns *t, struct rn_queue_entry *w) {
   rn_list_remove(&w->turn);
   rn_list_remove(&w->keys);
   rn_list_remove(&w->same);
+}
+
+/* Gives a free key to the oldest call that had to share the key 0. False: there is no such pair. */
+static bool promote(struct rn_turns *t, uint32_t client) {
+  struct rn_queue_entry *head = *link_of(t, client), *oldest = NULL;
+  uint32_t keys = 0;
+  for (struct rn_queue_entry *w = head; w != NULL; w = next_caller(head, w), keys++)
+    oldest = w->key == 0 ? w : oldest;
+  if (oldest == NULL || oldest->caller_key == 0 || keys >= RN_TURNS_KEYS)
+    return false;
+  const uint64_t turn_ns = head->turn_ns;
+  take_out(t, oldest);
+  rn_turns_join(t, oldest, turn_ns);
+  return true;
+}
+
+/* Without promotions, newcomers would take each free key and pass those calls for ever. */
+void rn_turns_leave(struct rn_turns *t, struct rn_queue_entry *w) {
+  take_out(t, w);
+  for (uint32_t left = t->callers >= RN_TURNS_KEYS - 1 ? PROMOTED_AT_ONCE : 0; left > 0; left--) {
+    if (!promote(t, w->client))
+      return;
+  }
 }
 
 uint64_t rn_turns_next_ns(const struct rn_turns *t, uint32_t client) {

@@ -131,6 +131,22 @@ TEST(keys_beyond_the_limit_share_one_turn) {
   assert_int_equal(rn_queue_check(&q), RN_OK);
 }
 
+/* As behind a gateway whose clients have a connection for each request. */
+TEST(newcomers_do_not_pass_the_keys_beyond_the_limit) {
+  const uint32_t waiting = RN_TURNS_KEYS + 50;
+  begin(1000);
+  for (uint32_t key = 1; key <= waiting; key++)
+    come("a", key, 0);
+  for (uint32_t served = 0; served < waiting + 2; served++) {
+    rn_queue_serve(rn_queue_choose(&q, &times));
+    if (made < WAITERS)
+      come("a", made + 1, 0);
+    assert_int_equal(rn_queue_check(&q), RN_OK);
+  }
+  for (uint32_t i = 0; i < waiting; i++)
+    assert_null(waiters[i].queue);
+}
+
 TEST(a_stalled_client_gets_no_slot_until_it_moves) {
   begin(100);
   come("aab", 0, 0);
