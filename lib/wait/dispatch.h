@@ -149,6 +149,10 @@ static inline void rn_dispatch_lost_by(struct rn_dispatch_job *job, uint64_t key
   job->shuns = job->lost_by == key ? key : 0;
   job->lost_by = key;
 }
+/* The worker with this key cannot run this job, but the others of its method. */
+static inline void rn_dispatch_unfit(struct rn_dispatch_job *job, uint64_t key) {
+  job->shuns = key;
+}
 /* The owner takes a job that waits, for a worker of its own choice. The job keeps its turn. */
 void rn_dispatch_leave(struct rn_dispatch *d, struct rn_dispatch_job *job);
 /* The job is over, whether it waits or not. */

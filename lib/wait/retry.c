@@ -23,7 +23,10 @@ enum rn_retry_verdict rn_retry_decide(struct rn_retry *r, struct rn_setback s,
   case RN_SETBACK_NO_ROOM:
     return RN_RETRY_WAIT;
   case RN_SETBACK_UNMARKED: /* a sender that can drop the trait does so instead */
-    return call.picks_worker ? after_refusal(r, RN_RETRY_ELSEWHERE) : RN_RETRY_NO;
+    if (!call.picks_worker || r->unmarked == RN_RETRY_UNMARKED)
+      return RN_RETRY_NO;
+    r->unmarked++;
+    return RN_RETRY_ELSEWHERE;
   case RN_SETBACK_DRAINING:
   case RN_SETBACK_UNSERVED:
   case RN_SETBACK_NO_METHOD:

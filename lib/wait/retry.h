@@ -8,6 +8,7 @@
 
 #define RN_RETRY_ATTEMPTS 3u  /* that may run, over all hops: a call may be what ends a process */
 #define RN_RETRY_REFUSALS 32u /* on one hop, besides those for lack of a slot or a buffer */
+#define RN_RETRY_UNMARKED 16U
 #define RN_RETRY_PAUSE_NS UINT64_C(25000000) /* at least, before a client asks a server again */
 
 /* The counts of one call. `attempts` begins as the field ATTEMPTS of its context, or as zero. Above
@@ -16,6 +17,7 @@
 struct rn_retry {
   uint8_t attempts; /* that have failed, and may have run */
   uint8_t refusals;
+  uint8_t unmarked; /* refusals for want of a mark. No grace forgives these */
 };
 
 /* What the deciding hop knows of the call. */

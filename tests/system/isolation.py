@@ -95,6 +95,17 @@ async def a_dead_workers_job_moves_only_to_a_marked_handler(fleet, successor):
 
 
 @case
+async def a_lost_call_fails_at_once_if_only_unmarked_handlers_remain(fleet):
+    service = start(fleet, "marked")
+    job = asyncio.create_task(client_of(fleet.director).call("render", str(fleet.gate)))
+    await eventually(lambda: "began" in service.log(), "the job begins")
+    fleet.add_worker(*COMMAND)
+    await asyncio.to_thread(fleet.start, "render")
+    service.process.kill()
+    check((error := await failure_of(job)).may_have_run and error.code.name == "UNAVAILABLE", repr(error))
+
+
+@case
 async def calls_behind_a_batch_survive_its_crash(fleet):
     service, client = start(fleet), client_of(fleet.workers[0])
     first = asyncio.create_task(client.call("embed", str(fleet.gate)))

@@ -331,8 +331,10 @@ static int begin_next(struct fwd_try *t, struct rn_setback s, enum rn_retry_verd
   const uint64_t key = f->ops->key_of(f->ctx, t->worker);
   if (s.kind == RN_SETBACK_LOST)
     rn_dispatch_lost_by(&k->job, key);
-  if (s.kind != RN_SETBACK_UNMARKED || verdict != RN_RETRY_WAIT)
+  if (s.kind != RN_SETBACK_UNMARKED)
     rn_dispatch_refused(f->dispatch, &k->job, key, only_full);
+  else if (verdict != RN_RETRY_WAIT)
+    rn_dispatch_unfit(&k->job, key);
   const int err = try_begin(k, other_of(t), NULL);
   if (err != RN_OK && k->met_older && k->marking == MARKING_REQUIRED)
     return s.kind == RN_SETBACK_UNMARKED ? RN_ERR_NOENT : err; /* its client asks for the mark */

@@ -206,6 +206,9 @@ bool rn_again_takes(struct rn_job *job, enum rn_setback_kind kind, enum rn_retry
   w->shown.calls -= was_full;
   w->shown.waits -= was_full && choice->dialled;
   choice->failed_item = false;
-  rn_dispatch_refused(c->dispatch, &again->waits, w->key, was_full);
+  if (kind == RN_SETBACK_UNMARKED)
+    rn_dispatch_unfit(&again->waits, w->key);
+  else
+    rn_dispatch_refused(c->dispatch, &again->waits, w->key, was_full);
   return true;
 }
