@@ -145,11 +145,12 @@ def simulated_tables() -> list[Table]:
 
 
 JOB_WAYS = {"direct": "rpcnet", "forwarded": "with a director"}
+HANG_UP_WAYS = {"forwarded": "with a director", "gateway": "with a gateway too"}
 JOB_PEERS = {"grpcio": "grpcio", "haproxy": "HAProxy", "haproxy-tuned": "HAProxy, tuned"}
 
 
-def job_cases() -> Cases:
-    return dict(read("jobs.json")["medians"])
+def job_cases(name: str = "jobs.json") -> Cases:
+    return dict(read(name)["medians"])
 
 
 def by_load(name: str) -> Cases:
@@ -182,7 +183,7 @@ def embeddings_table() -> Table:
 
 
 def job_tables() -> list[Table]:
-    method = ("![Calls answered in time by offered load, for rpcnet, grpcio and HAProxy](overload.svg)\n\n"
+    method = ("![Goodput by offered load, with deadlines and with clients that hang up, for rpcnet, grpcio and HAProxy](overload.svg)\n\n"
               "Four Python threads sleep for 50 ms in each call, so the capacity is 80 calls a second. Calls come at random times from 16 connections, "
               "in an open loop, with a deadline of 500 ms. All programs share the machine, and use TLS on loopback. "
               "The director and HAProxy have two workers with two threads each. The nodes are `rpcnetd --dev`, without any setting. "
@@ -190,10 +191,14 @@ def job_tables() -> list[Table]:
               "Tuned, it also has `timeout queue 300ms`, which suits this deadline and this job.\n\n"
               "The surge is 2 s at five times the capacity, within a load of 70 %, and callers try three times. Its figure is for the calls that begin "
               "2 s after it or later. The batch is 160 calls at once, which need 2 s and have a deadline of 2.5 s.")
+    hanging_up = ("The same handlers meet clients that name no deadline, and cancel each call after 500 ms. "
+                  "The gateway and HAProxy have the same client of grpcio. Only HAProxy is told the clients' patience, by its `timeout queue`.")
     quantities = (Quantity("goodput_pct", "answered in time, of the capacity", "{:.0f} %".format, True),
                   Quantity("failure_ms", "mean time until a call fails", "{:.0f} ms".format), Quantity("succeeded_pct", "calls that succeed", "{:.1f} %".format, True),
                   Quantity("client_lag_ms", "longest delay of the client itself", "{:.0f} ms".format, compared=False))
     return [Table("Slow handlers under overload", "bench/overload", method, "load", by_load("jobs.json"), JOB_WAYS, JOB_PEERS, quantities),
+            Table("Clients that hang up", "bench/overload --hang-up", hanging_up, "load", by_load("hang-up.json"), HANG_UP_WAYS,
+                  {"haproxy-tuned": JOB_PEERS["haproxy-tuned"]}, quantities[:2]),
             attach_table()]
 
 

@@ -123,7 +123,7 @@ The servers take turns within each round. A cell shows the median of the rounds,
 
 
 def further_runs() -> Iterator[list[str]]:
-    files = {**{part.file: part.command for part in further_tables.OWN_PARTS}, "jobs.json": "bench/overload",
+    files = {**{part.file: part.command for part in further_tables.OWN_PARTS}, "jobs.json": "bench/overload", "hang-up.json": "bench/overload --hang-up",
              "attach.json": "bench/attach", "embeddings.json": "bench/embeddings", "ports.json": "bench/ports", "simulations.json": "bench/results/remake simulations"}
     for name, command in files.items():
         if (HERE / name).exists():

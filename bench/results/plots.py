@@ -32,7 +32,7 @@ text { font: 14px sans-serif; fill: #1f2328 }
 """
 SERVERS = {**NODE, **PROXIES, **PEERS}
 # The classes of a series, where they differ from its key. A variant has its server's colour, and is dashed.
-CLASSES = {"direct": "node", "forwarded": "node variant", "grpcio": "grpc", "haproxy-tuned": "haproxy variant", "haproxy, tuned": "haproxy variant"}
+CLASSES = {"direct": "node", "forwarded": "node variant", "gateway": "s2n-quic", "grpcio": "grpc", "haproxy-tuned": "haproxy variant", "haproxy, tuned": "haproxy variant"}
 SIZE_AXIS = "payload of a call, 16 in flight"
 TITLE, LEGEND = 36, 36  # heights, in pixels
 
@@ -77,11 +77,12 @@ def run_plot(run: Run) -> str:
 
 
 def overload_plot() -> str:
-    names, cases = further_tables.JOB_WAYS | further_tables.JOB_PEERS, further_tables.job_cases()
+    names = further_tables.JOB_WAYS | further_tables.HANG_UP_WAYS | further_tables.JOB_PEERS
 
-    def by_load(left: int, title: str, key: str) -> str:
-        series = [(CLASSES.get(who, who), name, False, [(float(load), Figure(**ways[who][key])) for load, ways in cases.items() if key in ways.get(who, {})])
-                  for who, name in names.items()]
+    def by_load(left: int, title: str, file: str) -> str:
+        cases = further_tables.job_cases(file)
+        series = [(CLASSES.get(who, who), name, False, points) for who, name in names.items()
+                  if (points := [(float(load), Figure(**ways[who]["goodput_pct"])) for load, ways in cases.items() if "goodput_pct" in ways.get(who, {})])]
         return titled(left, title, lines(title, "offered load, times the capacity", series, how=lambda f: spread(vars(f), count), linear_y=True))
 
-    return sheet([by_load(0, "Answered in time, % of the capacity", "goodput_pct"), by_load(WIDTH, "Mean time until a call fails, ms", "failure_ms")], names)
+    return sheet([by_load(0, "With a deadline: goodput, % of the capacity", "jobs.json"), by_load(WIDTH, "Clients that hang up: goodput, %", "hang-up.json")], names)

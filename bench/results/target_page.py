@@ -58,6 +58,9 @@ def misses_of_other_programs() -> Iterator[Miss]:
         for way, figures in further_tables.job_cases().get(case, {}).items():
             if way in further_tables.JOB_WAYS and figures[key]["median"] < least:
                 yield "bench/overload", f"slow handlers, {way}, load {case}: answered in time", spread(figures[key], "{:.1f} %".format), f"at least {least} %"
+        for way, figures in further_tables.job_cases("hang-up.json").get(case, {}).items():
+            if way in further_tables.HANG_UP_WAYS and figures[key]["median"] < least:
+                yield "bench/overload --hang-up", f"{way}, load {case}: answered in time", spread(figures[key], "{:.1f} %".format), f"at least {least} %"
     bars = runpy.run_path(str(HERE.parent / "ports"))["bars"]
     drivers = {driver: {load: {key: f["median"] for key, f in figures.items()} for load, figures in loads.items()}
                for driver, loads in read("ports.json")["medians"].items()}
