@@ -71,6 +71,10 @@ async def eventually(ready, what):
     await asyncio.to_thread(until, ready, PATIENCE_S, what)
 
 
+async def batch_runs(fleet, service):
+    await eventually(lambda: "began" in service.log() and fleet.workers[0].total("apps", "places_used") >= 4, "a batch begins, and takes all its slots")
+
+
 async def failure_of(call):
     (result,) = await asyncio.gather(call, return_exceptions=True)
     check(hasattr(result, "may_have_run"), f"the call gave {result!r}")
@@ -109,7 +113,7 @@ async def a_lost_call_fails_at_once_if_only_unmarked_handlers_remain(fleet):
 async def calls_behind_a_batch_survive_its_crash(fleet):
     service, client = start(fleet), client_of(fleet.workers[0])
     first = asyncio.create_task(client.call("embed", str(fleet.gate)))
-    await eventually(lambda: "began" in service.log(), "the batch begins")
+    await batch_runs(fleet, service)
     later = [asyncio.create_task(client.call("embed", "/")) for _ in range(10)]
     await eventually(lambda: fleet.workers[0].total("queue", "waiting") == 10, "the other calls wait in the node")
     service.process.kill()
@@ -160,7 +164,7 @@ async def calls_that_wait_at_a_draining_service_move_to_its_successor(fleet):
         service.process.terminate()
         await eventually(lambda: "leaving" in fleet.workers[0].ctl("apps"), "the drain begins")
         long = asyncio.create_task(client.call("embed", str(fleet.gate)))
-        await eventually(lambda: "began" in service.log(), "a batch begins")
+        await batch_runs(fleet, service)
         later = [asyncio.create_task(client.call("embed", "/")) for _ in range(5)]
         await eventually(lambda: fleet.workers[0].total("queue", "waiting"), "calls wait at the worker")
         fleet.serve(await asyncio.to_thread(start_worker, fleet))
