@@ -58,18 +58,18 @@ static struct rn_offer offer_in(const struct rn_tags *t, const char *key) {
 struct rn_offer rn_worker_offer(const struct rn_tags *t) { return offer_in(t, RN_OFFER_TAG); }
 struct rn_offer rn_worker_leaving(const struct rn_tags *t) { return offer_in(t, RN_LEAVING_TAG); }
 
-uint32_t rn_worker_digest(const struct rn_tags *t) {
+uint64_t rn_worker_digest(const struct rn_tags *t) {
   static const char digits[16] = { '0', '1', '2', '3', '4', '5', '6', '7',
                                    '8', '9', 'a', 'b', 'c', 'd', 'e', 'f' };
   struct rn_bin_str v;
-  uint32_t digest = 0;
-  if (!get(t, RN_DIGEST_TAG, &v) || v.len != 8)
+  uint64_t digest = 0;
+  if (!get(t, RN_DIGEST_TAG, &v) || v.len != 16)
     return 0;
   for (size_t i = 0; i < v.len; i++) {
     const char *digit = memchr(digits, v.p[i], sizeof(digits));
     if (digit == NULL)
       return 0;
-    digest = digest << 4U | (uint32_t)(digit - digits);
+    digest = digest << 4U | (uint64_t)(digit - digits);
   }
   return digest;
 }

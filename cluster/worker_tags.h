@@ -17,7 +17,8 @@
 #define RN_TERMS_TAG "rpcnet.terms"
 /* The seconds that the node's services need to drain, if that is more than a node gives anyway. */
 #define RN_DRAIN_TAG "rpcnet.drain"
-/* Eight hex digits that differ between workers whose methods differ in a name, a kind or a mark. */
+/* Sixteen hex digits. The first eight differ between workers whose methods differ in a name, a kind
+ * or a mark. The others are a serial, which changes whenever a service comes or goes. */
 #define RN_DIGEST_TAG "rpcnet.digest"
 
 /* True if RN_DIRECTOR_TAG is there, whatever its value. */
@@ -40,7 +41,7 @@ struct rn_offer rn_worker_offer(const struct rn_tags *t);
 struct rn_offer rn_worker_leaving(const struct rn_tags *t);
 
 /* The number of RN_DIGEST_TAG; 0 without it, or if it is no such number. */
-uint32_t rn_worker_digest(const struct rn_tags *t);
+uint64_t rn_worker_digest(const struct rn_tags *t);
 
 /* A number for the tag "zone"; 0 without it. */
 uint64_t rn_worker_zone(const struct rn_tags *t);

@@ -3,6 +3,9 @@
 #include "gateway/upstream.h"
 #include "wire/describe.h"
 
+/* Within this time, a director's list has a method that a worker has begun to serve. */
+#define GOSSIP_NS (5 * RN_NS_PER_S)
+
 /* False: the request does not fit the method, and x has failed. */
 static bool fits(struct rn_gw_exchange *x, const struct rn_gw_found *m) {
   const char *method = x->request->method;
@@ -75,7 +78,9 @@ static bool must_ask(const struct rn_gw_exchange *x) {
       (x->form->codec == RN_HTTP_BYTES && x->form->protocol == RN_HTTP_UNARY &&
        !x->request->wants_events))
     return false;
-  return !x->has_asked || (x->exists && x->loop->catalog.is_partial);
+  const struct rn_gw_catalog *c = &x->loop->catalog;
+  const bool awaits_gossip = c->tells && rn_gw_now(x->loop) - x->since_ns < GOSSIP_NS;
+  return !x->has_asked || (x->exists && (c->is_partial || awaits_gossip));
 }
 
 void rn_gw_look_up(struct rn_gw_exchange *x) {

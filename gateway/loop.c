@@ -119,7 +119,9 @@ static void on_orders(struct rn_gw_watch *w, uint32_t events) {
       rn_gw_drain_finish(l);
     else if (orders[i].kind != RN_GW_ORDER_RELOAD)
       admit(l, &orders[i]);
-    else if (!rn_gw_upstream_add(l, orders[i].client))
+    else if (rn_gw_upstream_add(l, orders[i].client))
+      rn_gw_watch_close(l); /* it would keep the old client */
+    else
       rn_gw_count(l, RN_GW_RELOADS_FAILED);
   }
 }
@@ -227,6 +229,7 @@ void *rn_gw_loop_run(void *loop) {
   while (l->drain.phase != RN_GW_DRAINS || !rn_list_empty(&l->conns))
     turn(l);
   RN_ASSERT(l->memory->used == 0 && l->calls->used == 0);
+  rn_gw_watch_close(l);
   rn_gw_upstreams_close(l);
   rn_sys_event_ring(l->ended);
   return NULL;

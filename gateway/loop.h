@@ -13,7 +13,7 @@
 #include "dataplane/tick.h"
 #include "http/response.h"
 #include "gateway/budget.h"
-#include "gateway/catalog.h"
+#include "gateway/catalog/catalog.h"
 #include "gateway/crowd.h"
 #include "gateway/drain.h"
 #include "gateway/metrics.h"

@@ -39,10 +39,10 @@ struct rn_bal_worker {
   uint16_t slot;    /* cluster/balance/load.h */
   uint8_t text_len;
   uint8_t flags;   /* enum rn_bal_flag */
-  uint32_t digest; /* of its methods; 0: it does not say */
+  uint64_t digest; /* as RN_DIGEST_TAG; 0: it does not say */
   struct rn_offer offer;
 };
-_Static_assert(sizeof(struct rn_bal_worker) == 88, "two processes share it");
+_Static_assert(sizeof(struct rn_bal_worker) == 96, "two processes share it");
 
 struct rn_worker_set {
   uint64_t version;

@@ -1,4 +1,5 @@
 /* control/apps/apps_watch.c: statistics of applications for people, and tags for the cluster. */
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -239,6 +240,17 @@ static uint32_t digest_of(const struct rn_apps *a) {
   return (uint32_t)(sum >> 32U) | 1U;
 }
 
+/* A new process may have other types for the same methods. */
+static uint32_t serial_of(const struct rn_apps *a) {
+  uint32_t serial = 0;
+  for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
+    const struct rn_app *app = a->of[i];
+    if (app != NULL && !rn_list_empty(&app->methods))
+      serial += (uint32_t)rn_bal_key((const char *)&app->since_ns, sizeof(app->since_ns));
+  }
+  return serial;
+}
+
 static void settle_leaving(struct rn_apps *a, const struct rn_offer *offer, struct rn_offer said) {
   struct rn_offer now = leaving_of(a);
   char text[RN_OFFER_TEXT_BYTES + 1];
@@ -259,7 +271,8 @@ void rn_apps_settle_offer(struct rn_apps *a) {
   const struct rn_offer now = offer_of(a), none = { 0 };
   const struct rn_tags *tags = &rn_members_self(rn_cluster_members(cluster))->about->tags;
   const struct rn_offer said = rn_worker_offer(tags), said_leaving = rn_worker_leaving(tags);
-  const uint32_t digest = digest_of(a), said_digest = rn_worker_digest(tags);
+  const uint64_t digest = (uint64_t)digest_of(a) << 32U | serial_of(a),
+                 said_digest = rn_worker_digest(tags);
   char text[RN_OFFER_TEXT_BYTES + 1];
   if (a->served_ns == 0 && memcmp(&said, &none, sizeof(none)) == 0)
     return;
@@ -267,7 +280,7 @@ void rn_apps_settle_offer(struct rn_apps *a) {
   /* Without room for the tags, directors learn from this node's answers. */
   if (memcmp(&said, &now, sizeof(now)) != 0)
     (void)rn_membership_tag_set(a->node->gossip, RN_OFFER_TAG, text);
-  snprintf(text, sizeof(text), "%08x", digest);
+  snprintf(text, sizeof(text), "%016" PRIx64, digest);
   if (said_digest != digest)
     (void)rn_membership_tag_set(a->node->gossip, RN_DIGEST_TAG, text);
   settle_leaving(a, &now, said_leaving);

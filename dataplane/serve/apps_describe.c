@@ -4,13 +4,9 @@
 #include "dataplane/serve/apps_priv.h"
 #include "rpc/describe.h"
 
-struct description {
-  const char *text; /* NULL: there is none */
-  size_t len;
-};
-
-static struct description description_in(const struct attached *app, const char *method) {
-  struct description d = { 0 };
+/* Its text is NULL if there is none. */
+static struct rn_version description_in(const struct attached *app, const char *method) {
+  struct rn_version d = { 0 };
   if (app->reads_up && app->annex != NULL)
     d.text = rn_annex_find(app->annex, method, strlen(method), &d.len);
   return d;
@@ -18,7 +14,7 @@ static struct description description_in(const struct attached *app, const char 
 
 static uint64_t schema_in(const struct attached *app, const struct app_method *m,
                           const struct rn_call *rpc) {
-  const struct description d = description_in(app, m->name);
+  const struct rn_version d = description_in(app, m->name);
   if (d.text != NULL)
     return rn_schema_hash(d.text, d.len);
   const struct rn_handler *h = rn_rpc_describer(rpc, m->name);
@@ -74,7 +70,7 @@ static struct app_method *served(const struct apps *a, const uint8_t *name, size
 }
 
 /* Of the versions of m that are attached, the one that the caller asks for. */
-static struct description nearest(struct app_method *m, const struct rn_call *rpc) {
+static struct rn_version nearest(struct app_method *m, const struct rn_call *rpc) {
   const uint64_t wanted = rn_rpc_schema(rpc);
   const struct attached *best = NULL;
   for (uint64_t left = m->desk.runners; left != 0; left &= left - 1) {
@@ -86,14 +82,31 @@ static struct description nearest(struct app_method *m, const struct rn_call *rp
         (best == NULL || rn_schema_is_nearer(wanted, *own, m->schemas[best->idx])))
       best = app;
   }
-  return best != NULL ? description_in(best, m->name) : (struct description){ 0 };
+  return best != NULL ? description_in(best, m->name) : (struct rn_version){ 0 };
+}
+
+/* False: a process has left its version to its describer, or none has one. */
+static bool collect(const struct app_method *m, const struct app_method *describer,
+                    struct rn_versions *out) {
+  for (uint64_t left = m->desk.runners; left != 0; left &= left - 1) {
+    const struct attached *app = &m->apps->apps[__builtin_ctzll(left)];
+    const struct rn_version d = description_in(app, m->name);
+    if (d.text != NULL ? !rn_versions_add(out, d) : (describer->desk.runners & app_bit(app)) != 0)
+      return false;
+  }
+  return out->count > 0;
 }
 
 void apps_describe(struct rn_call *rpc, const uint8_t *name, size_t len) {
   const struct app_method *describer =
       RN_LIST_ENTRY(rn_call_handler(rpc), struct app_method, handler);
   struct app_method *m = served(describer->apps, name, len);
-  const struct description d = m != NULL ? nearest(m, rpc) : (struct description){ 0 };
+  struct rn_versions all = { 0 };
+  if (m != NULL && rn_rpc_schema(rpc) == RN_SCHEMA_ALL && collect(m, describer, &all)) {
+    rn_rpc_describe_versions(rpc, &all);
+    return;
+  }
+  const struct rn_version d = m != NULL ? nearest(m, rpc) : (struct rn_version){ 0 };
   if (d.text != NULL) {
     rn_call_reply(rpc, d.text, d.len);
     return;

@@ -23,7 +23,8 @@
 #include "wire/bincode.h"
 #include "wire/context.h"
 
-#define ASKED_ALIKE  4u /* of the workers that announce the same methods */
+#define ASKED_ALIKE  4u  /* of the workers that announce the same methods */
+#define ASKED_ABOUT  32U /* of those, about one method: as many as its call would try */
 #define ASKED_MOST   512u
 #define ERROR_PREFIX "Stream error: " /* the fan-out puts it before a worker's text */
 #define CALLS        64u
@@ -71,8 +72,8 @@ static bool has_offer(const struct rn_bal_worker *w) { return !rn_offer_is_empty
 
 /* Workers of version 0.1.2 have no digest, and their filter may hide a difference. */
 static bool are_alike(const struct rn_bal_worker *a, const struct rn_bal_worker *b) {
-  return a->digest == b->digest && memcmp(&a->offer, &b->offer, sizeof(a->offer)) == 0 &&
-         has_offer(a);
+  return a->digest >> 32U == b->digest >> 32U &&
+         memcmp(&a->offer, &b->offer, sizeof(a->offer)) == 0 && has_offer(a);
 }
 
 /* Whether some[] has w itself, or `enough` workers that announce the same methods. */
@@ -300,30 +301,54 @@ static void reply_none(struct rn_call *c, struct rn_bin_reader r) {
     rn_rpc_describe_unknown(c);
 }
 
-static void on_answers(void *ctx, struct rn_call *c, const uint8_t *all, size_t len) {
-  const uint64_t wanted = rn_rpc_schema(c);
-  struct rn_bin_reader r = answers(all, len);
-  struct answer best = { 0 };
-  uint64_t best_schema = 0;
+/* False: a worker cannot tell all its versions, or none has any. */
+static bool collect(struct rn_bin_reader r, struct rn_versions *out) {
   for (struct answer a; next_answer(&r, &a);) {
-    if (a.key != 0) {
-      reply_list(ctx, c, all, len);
-      return;
-    }
-    if (a.good && rn_describe_says(a.bytes, a.len, RN_MARK_NONE)) {
-      best = a;
-      break;
-    }
-    if (!a.good || (best.good && a.len == best.len && memcmp(a.bytes, best.bytes, a.len) == 0))
-      continue;
-    const uint64_t schema = rn_schema_hash(a.bytes, a.len);
-    if (!best.good || rn_schema_is_nearer(wanted, schema, best_schema)) {
-      best = a;
-      best_schema = schema;
+    if (a.good && !rn_versions_are_all(a.bytes, a.len))
+      return false;
+    for (struct rn_version rest = { a.bytes, a.len }, v; a.good && rn_versions_next(&rest, &v);) {
+      if (!rn_versions_add(out, v))
+        return false;
     }
   }
-  if (best.good)
-    rn_call_reply(c, best.bytes, best.len);
+  return out->count > 0;
+}
+
+/* The answers may also be marks. Its text is NULL if there is no good answer. */
+static struct rn_version nearest(struct rn_bin_reader r, uint64_t wanted) {
+  struct rn_version best = { 0 };
+  uint64_t best_schema = 0;
+  for (struct answer a; next_answer(&r, &a);) {
+    if (a.good && rn_describe_says(a.bytes, a.len, RN_MARK_NONE))
+      return (struct rn_version){ a.bytes, a.len };
+    for (struct rn_version rest = { a.bytes, a.len }, v; a.good && rn_versions_next(&rest, &v);) {
+      if (best.text != NULL && v.len == best.len && memcmp(v.text, best.text, v.len) == 0)
+        continue;
+      const uint64_t schema = rn_schema_hash(v.text, v.len);
+      if (best.text == NULL || rn_schema_is_nearer(wanted, schema, best_schema)) {
+        best = v;
+        best_schema = schema;
+      }
+    }
+  }
+  return best;
+}
+
+static void on_answers(void *ctx, struct rn_call *c, const uint8_t *all, size_t len) {
+  struct rn_bin_reader r = answers(all, len);
+  struct rn_versions versions = { 0 };
+  struct answer first;
+  if (next_answer(&r, &first) && first.key != 0) {
+    reply_list(ctx, c, all, len);
+    return;
+  }
+  if (rn_rpc_schema(c) == RN_SCHEMA_ALL && collect(answers(all, len), &versions)) {
+    rn_rpc_describe_versions(c, &versions);
+    return;
+  }
+  const struct rn_version best = nearest(answers(all, len), rn_rpc_schema(c));
+  if (best.text != NULL)
+    rn_call_reply(c, best.text, best.len);
   else
     reply_none(c, answers(all, len));
 }
@@ -347,14 +372,17 @@ static void ask_about(struct describe *d, struct rn_call *c, const char *method,
     choose(d, place, rn_bal_key(method, len), ASKED_ALIKE);
     d->only_connected = false;
   }
-  /* Workers do not announce their versions, so the search for one asks all. */
+  /* A version can be called before gossip tells of it, so a question about one goes to all. */
   if (d->chosen_count == 0)
-    choose(d, place, rn_bal_key(method, len), rn_rpc_schema(c) != 0 ? ASKED_MOST : ASKED_ALIKE);
+    choose(d, place, rn_bal_key(method, len),
+           rn_rpc_schema(c) != 0 ? ASKED_MOST
+           : d->is_for_mark      ? ASKED_ALIKE
+                                 : ASKED_ABOUT);
   for (uint32_t i = 0; i < d->chosen_count; i++)
     is_announced |= has_offer(d->chosen[i]);
   /* A service takes calls before gossip tells of it. */
   if (!is_announced && !has_gone && !d->is_for_mark)
-    choose(d, place, 0, ASKED_ALIKE);
+    choose(d, place, 0, ASKED_ABOUT);
   if (rn_rpc_schema(c) != 0)
     choose_refusers(d, place, method, len);
   if (d->is_for_mark && rn_director_cfg(d->director, place, false)->idempotent)

@@ -56,6 +56,23 @@ void rn_rpc_refuse_schema(struct rn_call *c, uint64_t own) {
   rn_call_reject(c, &st);
 }
 
+/* False: c has failed. */
+static bool begin_answer(struct rn_call *c, size_t bytes) {
+  const int err = rn_call_begin(c, bytes);
+  if (err == RN_ERR_LIMIT)
+    rn_call_refuse(c, rn_reason_text(RN_REASON_NO_MEMORY_TO_FINISH));
+  return err == RN_OK;
+}
+
+void rn_rpc_describe_versions(struct rn_call *c, const struct rn_versions *v) {
+  if (!begin_answer(c, v->bytes))
+    return;
+  for (uint32_t i = 0; i < v->count; i++) {
+    (void)rn_call_add(c, v->of[i].text, v->of[i].len);
+    (void)rn_call_add(c, "", 1);
+  }
+}
+
 /* ---- the list ---- */
 
 void rn_rpc_describe_each(const struct rn_call *c, void (*fn)(void *ctx, const struct rn_listed *m),
@@ -92,10 +109,7 @@ static void add_line(void *ctx, const struct rn_listed *m) {
 static void list(struct rn_call *c) {
   size_t bytes = 0;
   rn_rpc_describe_each(c, count_line, &bytes);
-  const int err = rn_call_begin(c, bytes); /* not empty: it has rpcnet.describe itself */
-  if (err == RN_ERR_LIMIT)
-    rn_call_refuse(c, rn_reason_text(RN_REASON_NO_MEMORY_TO_FINISH));
-  if (err != RN_OK)
+  if (!begin_answer(c, bytes)) /* not empty: it has rpcnet.describe itself */
     return;
   rn_rpc_describe_each(c, add_line, &(struct lines){ .c = c });
   (void)rn_call_add(c, "\n", 1);

@@ -7,6 +7,7 @@
 #include "rpc/handler.h"
 #include "wire/describe.h"
 #include "wire/schema.h"
+#include "wire/versions.h"
 
 /* The function `request` of the method. Without params it answers with the list. Else the params
  * are the name of a method, which RN_DESCRIBE_MARK may follow. */
@@ -35,5 +36,7 @@ void rn_rpc_describe_none(struct rn_call *c, const char *text);
 void rn_rpc_describe_unknown(struct rn_call *c);
 /* Answers that the method has no types. */
 void rn_rpc_describe_plain(struct rn_call *c);
+/* Answers RN_SCHEMA_ALL with at least one version. */
+void rn_rpc_describe_versions(struct rn_call *c, const struct rn_versions *v);
 /* Within `request`: gives the call and its params to another unary handler. */
 void rn_rpc_describe_pass(struct rn_call *c, const struct rn_handler *h);

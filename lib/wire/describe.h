@@ -19,6 +19,9 @@
 /* A describer is a hidden method with this end: Kv.rpcnet.describe describes Kv.get. */
 #define RN_DESCRIBER_SUFFIX "." RN_DESCRIBE_METHOD
 
+/* The only item of the streaming method of that name, which ends when the methods change. */
+#define RN_DESCRIBE_SETTLED "settled"
+
 /* How the error begins if no list would have the method. */
 #define RN_DESCRIBE_UNKNOWN "No description: there is no such method"
 

@@ -11,6 +11,8 @@
 #define RN_SCHEMA_UNDESCRIBED UINT64_C(1)
 /* The method's service has no describer. */
 #define RN_SCHEMA_PLAIN UINT64_C(2)
+/* Of a call of rpcnet.describe: it asks for all versions of the method (wire/versions.h). */
+#define RN_SCHEMA_ALL UINT64_C(5)
 
 #define RN_SCHEMA_FIELD_BYTES   10u
 #define RN_SCHEMA_DETAILS_BYTES 21u

@@ -12,8 +12,10 @@ import itertools
 import json
 import os
 import signal
+import struct
 import subprocess
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -185,6 +187,58 @@ def two_versions_on_one_node(scene):
         status, _, body = post(gateway, "/Twin/pay", orders(1, nemo="")[0])
         check(status == 400 and b"nemo" in body, body)
     stop(*services)
+
+
+def watchers(node):
+    return node.total("describe", "watchers")
+
+
+@case
+def json_that_fits_no_version_costs_one_question(scene):
+    services = [bank(scene, scene.worker, version, "Trio") for version in ("first", "request", "response")]
+    await_listed(scene, "Trio.pay_each")
+    with scene.own("--threads", "1") as gateway:
+        pay(gateway, "Trio")
+        before = gateway.metrics()["version_questions_total"]
+        same(post(gateway, "/Trio/pay", orders(1, nemo="")[0])[0], 400)
+        same(gateway.metrics()["version_questions_total"] - before, 1)
+    stop(*services)
+
+
+@case
+def a_gateway_asks_for_lists_only_after_a_change(scene):
+    def lists_during_calls():
+        before, end = gateway.metrics()["lists_total"], time.monotonic() + 2.5  # longer than an answer lasts without the watch
+        while time.monotonic() < end:
+            same(post(gateway, "/t.T/Answer", order())[0], 200)
+            time.sleep(0.1)
+        return gateway.metrics()["lists_total"] - before
+
+    for server in scene.director, scene.worker:
+        others = watchers(server)
+        with scene.own("--threads", "1", servers=[server]) as gateway:
+            until(lambda: watchers(server) > others, PATIENCE_S, "the gateway watches")  # noqa: B023
+            until(lambda: lists_during_calls() == 0, PATIENCE_S, "the gateway keeps its list")
+            before = gateway.metrics()["lists_total"]
+            old = scene.service
+            scene.renew_service()  # with the same methods
+            until(lambda: gateway.metrics()["lists_total"] > before, PATIENCE_S, "the idle gateway hears of the change")  # noqa: B023
+            old.process.terminate()
+            old.wait()
+
+
+@case
+def a_stream_of_a_canary_is_called_before_gossip_tells_of_it(scene):
+    """gRPC does not say that the method streams, and only one of eight like workers knows it."""
+    nodes = [add_worker(scene, f"like{i}") for i in range(8)]
+    services = [attach(scene, node, "canary", "c.C.Old", "c.C.Old") for node in nodes]
+    await_listed(scene, "c.C.Old")
+    with scene.own("--threads", "1") as gateway, channel(gateway) as ch:
+        for idx, node in enumerate(nodes[:4]):
+            services.append(attach(scene, node, "canary", f"c.C.New{idx}", f"c.C.New{idx}"))
+            same(list(ch.stream_stream(f"/c.C/New{idx}")(iter([b"1", b"2"]), timeout=PATIENCE_S)), [b"1", b"2"])
+    stop(*services)
+    same({node.stop() for node in nodes}, {0})
 
 
 def add_worker(scene, name, **sections):

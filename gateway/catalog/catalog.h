@@ -1,11 +1,12 @@
-/* gateway/catalog.h: what a loop knows of the server's methods, from rpcnet.describe. gRPC
+/* gateway/catalog/catalog.h: what a loop knows of the server's methods, from rpcnet.describe. gRPC
  * does not say whether a call is unary, and JSON has to be converted for a typed method.
  *
- * A call that finds the list older than 2 s has it fetched again. It waits for that only if the
- * list is older than 10 s, or lacks a method that the server has. Only a call that cannot be made
- * without a new list waits for more than half a second. Calls ask for a list at most once a second.
- * A method is remembered while its workers are away. All of this may be out of date, so workers
- * check the types of each call: wire/schema.h. */
+ * An answer holds until the server tells of a change (watch.h). Older servers and workers tell
+ * nothing, and no server does during a change. A call that then finds an answer older than 2 s has
+ * it fetched again, and waits for that if it is older than 10 s. A call also waits for a list that
+ * lacks a method that the server has. Only a call that cannot be made without a new list waits for
+ * more than half a second. Calls ask for a list at most once a second. A method is remembered while
+ * its workers are away. News takes time, so workers check the types of each call: wire/schema.h. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -14,10 +15,11 @@
 #include <rpcnet/client.h>
 
 #include "codec/typed.h"
+#include "gateway/catalog/watch.h"
 #include "util/list.h"
 #include "util/wheel.h"
+#include "wire/versions.h"
 
-#define RN_GW_VERSIONS 8u
 #define RN_GW_FRESH_NS UINT64_C(100000000) /* calls share an answer that is this recent */
 #define RN_GW_READY_MS 3000u
 
@@ -32,7 +34,7 @@ struct rn_gw_types {
 
 /* The versions of a method that its workers have. */
 struct rn_gw_versions {
-  struct rn_gw_types *of[RN_GW_VERSIONS];
+  struct rn_gw_types *of[RN_VERSIONS_MAX];
   uint32_t count;
   uint64_t asked_ns;
   bool is_away;        /* the service may come back, in any version */
@@ -50,11 +52,13 @@ struct rn_gw_question {
 
 struct rn_gw_catalog {
   struct rn_gw_question list, ready; /* `ready` has trouble unless the server is ready */
+  struct rn_gw_catalog_watch watch;
   struct rn_timer timer, doubt_timer;
-  bool is_unreached;             /* a call has found no connection, and no list has come since */
-  bool is_partial;               /* some workers have not responded for the latest list */
-  bool has_unlisted;             /* some have, but list nothing */
-  bool has_services;             /* it has a method of an application or a plugin */
+  bool tells;        /* the server lists the watch, and so it also knows RN_SCHEMA_ALL */
+  bool is_unreached; /* a call has found no connection, and no list has come since */
+  bool is_partial;   /* some workers have not responded for the latest list */
+  bool has_unlisted; /* some have, but list nothing */
+  bool has_services; /* it has a method of an application or a plugin */
   struct rn_gw_method **methods; /* by name */
   size_t count;
   struct rn_list waiting; /* exchanges, by their run_node */
@@ -85,6 +89,8 @@ static inline bool rn_gw_says_away(const struct rpcnet_answer *a) {
 
 void rn_gw_catalog_init(struct rn_gw_catalog *c);
 void rn_gw_catalog_refresh(struct rn_gw_loop *l);
+/* The same in a later turn. */
+void rn_gw_catalog_refresh_later(struct rn_gw_loop *l);
 
 /* False: put the exchange into `waiting`, and ask again when it runs. */
 bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,

@@ -1,8 +1,9 @@
-/* gateway/catalog.c */
-#include "gateway/catalog.h"
+/* gateway/catalog/catalog.c */
+#include "gateway/catalog/catalog.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "sys/clock.h"
 #include "sys/log.h"
@@ -152,8 +153,16 @@ static void ask(struct rn_gw_loop *l, struct rn_gw_question *q, struct query wha
     done(user, &no_memory);
 }
 
+/* Until when the last answer is known to have been true. */
+static uint64_t held_ns(const struct rn_gw_loop *l, const struct rn_gw_question *q) {
+  const struct rn_gw_catalog *c = &l->catalog;
+  const bool is_watched = q->answer_asked_ns >= c->watch.from_ns && q->trouble == NULL &&
+                          !c->is_partial && !c->has_unlisted;
+  return is_watched ? MAX(q->answered_ns, MIN(c->watch.until_ns, rn_gw_now(l))) : q->answered_ns;
+}
+
 static bool is_old(const struct rn_gw_loop *l, const struct rn_gw_question *q) {
-  return q->upstream == NULL && (q->answered_ns == 0 || rn_gw_now(l) - q->answered_ns > OLD_NS);
+  return q->upstream == NULL && (q->answered_ns == 0 || rn_gw_now(l) - held_ns(l, q) > OLD_NS);
 }
 
 /* Whether a call that has come at since_ns cannot expect a better answer. */
@@ -161,8 +170,9 @@ static bool is_final(const struct rn_gw_question *q, uint64_t since_ns) {
   return (q->trouble != NULL ? q->answered_ns : q->answer_asked_ns) >= since_ns;
 }
 
-static bool is_stale(const struct rn_gw_question *q, uint64_t since_ns) {
-  return q->answered_ns == 0 || q->answered_ns + STALE_NS < since_ns;
+static bool is_stale(const struct rn_gw_loop *l, const struct rn_gw_question *q,
+                     uint64_t since_ns) {
+  return q->answered_ns == 0 || held_ns(l, q) + STALE_NS < since_ns;
 }
 
 /* ---- the list ---- */
@@ -211,6 +221,10 @@ static void take_list(struct rn_gw_loop *l, const char *list, size_t len) {
     if (line.kind == RN_LISTED_UNARY || line.kind == RN_LISTED_STREAM)
       take_method(l, &line);
   }
+  const struct rn_gw_method *own = look_up(c, RN_DESCRIBE_METHOD, strlen(RN_DESCRIBE_METHOD));
+  c->tells = own != NULL && own->listed && own->streaming;
+  if (c->tells)
+    rn_gw_watch_open(l);
   c->is_partial = lines[RN_LISTED_PARTIAL][true] > 0;
   c->has_unlisted = len == 0 || lines[RN_LISTED_PARTIAL][false] > 0 ||
                     lines[RN_LISTED_ROUTE][false] > lines[RN_LISTED_ROUTE][true];
@@ -260,6 +274,10 @@ void rn_gw_catalog_refresh(struct rn_gw_loop *l) {
     ask_for_list(l);
 }
 
+void rn_gw_catalog_refresh_later(struct rn_gw_loop *l) {
+  rn_wheel_set(&l->wheel, &l->catalog.timer, rn_gw_now(l) + RN_NS_PER_MS);
+}
+
 static void on_timer(struct rn_timer *t) {
   rn_gw_catalog_refresh(RN_LIST_ENTRY(t, struct rn_gw_loop, catalog.timer));
 }
@@ -296,6 +314,20 @@ static bool says_none(const struct rpcnet_answer *a) {
          !rn_describe_says_unknown(a->data, a->len);
 }
 
+/* With one count. NULL: why has the reason. */
+static struct rn_gw_types *types_of(const struct rn_gw_method *m, struct rn_version description,
+                                    struct rpcnet_why *why) {
+  struct rn_gw_types *t = calloc(1, sizeof(*t));
+  if (t != NULL)
+    t->holders = 1;
+  if (t == NULL || !rn_typed_init(&t->typed, m->name, description.text, description.len, why)) {
+    rn_gw_types_release(t);
+    return NULL;
+  }
+  t->typed.schema = rn_schema_hash(description.text, description.len);
+  return t;
+}
+
 /* Notes the answer to q. Returns its types, with one count; NULL: it has none. */
 static struct rn_gw_types *take_types(struct rn_gw_method *m, struct rn_gw_question *q,
                                       const struct rpcnet_answer *a) {
@@ -304,16 +336,8 @@ static struct rn_gw_types *take_types(struct rn_gw_method *m, struct rn_gw_quest
     note_answer(m->loop, q, says_none(a) ? NULL : a->data, a->len);
     return NULL;
   }
-  struct rn_gw_types *t = calloc(1, sizeof(*t));
-  if (t != NULL)
-    t->holders = 1;
-  if (t == NULL || !rn_typed_init(&t->typed, m->name, a->data, a->len, &why)) {
-    rn_gw_types_release(t);
-    note_answer(m->loop, q, why.text, sizeof(why.text));
-    return NULL;
-  }
-  t->typed.schema = rn_schema_hash(a->data, a->len);
-  note_answer(m->loop, q, NULL, 0);
+  struct rn_gw_types *t = types_of(m, (struct rn_version){ a->data, a->len }, &why);
+  note_answer(m->loop, q, t != NULL ? NULL : why.text, sizeof(why.text));
   return t;
 }
 
@@ -339,7 +363,7 @@ static bool find_types(struct rn_gw_method *m, uint64_t since_ns, struct rn_gw_f
     return true;
   }
   const bool lacks = m->types == NULL && q->trouble != NULL;
-  const bool waits = !is_final(q, since_ns) && (lacks || is_stale(q, since_ns));
+  const bool waits = !is_final(q, since_ns) && (lacks || is_stale(m->loop, q, since_ns));
   if (q->upstream == NULL && (waits || (m->listed && is_old(m->loop, q))))
     ask(m->loop, q, describe(m->name, 0), on_description, m);
   out->types = m->types;
@@ -358,19 +382,48 @@ static struct rn_gw_types *version_in(const struct rn_gw_versions *v, uint64_t s
   return NULL;
 }
 
-/* Asks for the next version, until one comes a second time. */
+static void take_all(struct rn_gw_method *m, const struct rpcnet_answer *a) {
+  struct rpcnet_why why = { NO_MEMORY };
+  bool has_all = true;
+  for (struct rn_version rest = { a->data, a->len }, v;
+       m->found.count < RN_VERSIONS_MAX && rn_versions_next(&rest, &v);) {
+    struct rn_gw_types *t = types_of(m, v, &why);
+    has_all = has_all && t != NULL;
+    if (t != NULL)
+      m->found.of[m->found.count++] = t;
+  }
+  note_answer(m->loop, &m->search, has_all ? NULL : why.text, sizeof(why.text));
+}
+
+static void on_version(void *user, const struct rpcnet_answer *a);
+
+static void ask_for_version(struct rn_gw_method *m, uint64_t schema) {
+  rn_gw_count(m->loop, RN_GW_VERSION_QUESTIONS);
+  ask(m->loop, &m->search, describe(m->name, schema), on_version, m);
+}
+
+/* An older server, worker or library sends one version at a time. Asks for the next, until one
+ * comes a second time. False: the search is over. */
+static bool search_on(struct rn_gw_method *m, const struct rpcnet_answer *a) {
+  struct rn_gw_types *t = take_types(m, &m->search, a);
+  if (t == NULL || m->found.count == RN_VERSIONS_MAX ||
+      version_in(&m->found, t->typed.schema) != NULL) {
+    rn_gw_types_release(t);
+    return false;
+  }
+  m->found.of[m->found.count++] = t;
+  ask_for_version(m, t->typed.schema + 1);
+  return true;
+}
+
 static void on_version(void *user, const struct rpcnet_answer *a) {
   struct rn_gw_method *m = user;
-  struct rn_gw_types *t = take_types(m, &m->search, a);
   m->versions.is_partial |= m->versions.trouble != NULL;
-  m->versions.trouble = NULL; /* its text is gone */
-  if (t != NULL && m->found.count < RN_GW_VERSIONS &&
-      version_in(&m->found, t->typed.schema) == NULL) {
-    m->found.of[m->found.count++] = t;
-    ask(m->loop, &m->search, describe(m->name, t->typed.schema + 1), on_version, m);
+  m->versions.trouble = NULL; /* the answer replaces its text */
+  if (a->status == RPCNET_ANSWER_OK && rn_versions_are_all(a->data, a->len))
+    take_all(m, a);
+  else if (search_on(m, a))
     return;
-  }
-  rn_gw_types_release(t);
   release_versions(&m->versions);
   m->versions = m->found;
   m->versions.is_away = rn_gw_says_away(a);
@@ -388,7 +441,7 @@ const struct rn_gw_versions *rn_gw_catalog_versions(struct rn_gw_loop *l, const 
     return &none;
   if (m->versions.asked_ns < since_ns && m->search.upstream == NULL) {
     m->found.asked_ns = rn_gw_now(l);
-    ask(l, &m->search, describe(m->name, RN_SCHEMA_UNDESCRIBED), on_version, m);
+    ask_for_version(m, l->catalog.tells ? RN_SCHEMA_ALL : RN_SCHEMA_UNDESCRIBED);
   }
   return m->versions.asked_ns >= since_ns ? &m->versions : NULL;
 }
@@ -424,7 +477,7 @@ bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
   const bool named = (m == NULL || !m->listed) &&
                      rn_routes_match(&l->options->streaming, wish->method, len) != RN_ROUTE_NONE;
   const bool misses = wish->is_retry || (m != NULL ? m->doubted : !named);
-  const bool waits = wish->is_retry || is_stale(q, wish->since_ns);
+  const bool waits = wish->is_retry || is_stale(l, q, wish->since_ns);
   if (!is_final(q, wish->since_ns) && (waits || is_old(l, q)))
     rn_gw_catalog_refresh(l);
   const bool needs_list = misses || wish->is_json;
@@ -493,7 +546,8 @@ bool rn_gw_catalog_has_list(struct rn_gw_loop *l, uint64_t since_ns) {
   const struct rn_gw_question *q = &l->catalog.list;
   if (!is_final(q, since_ns) && q->upstream == NULL)
     ask_for_list(l);
-  return has_waited(l, since_ns, is_stale(q, since_ns) ? RN_GW_READY_MS * RN_NS_PER_MS : DOUBT_NS);
+  return has_waited(l, since_ns,
+                    is_stale(l, q, since_ns) ? RN_GW_READY_MS * RN_NS_PER_MS : DOUBT_NS);
 }
 
 enum rn_gw_presence rn_gw_catalog_service(const struct rn_gw_loop *l, const char *name,

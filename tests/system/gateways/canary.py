@@ -1,0 +1,19 @@
+"""usage: canary.py SOCKET METHOD
+
+Serves one streaming method, which sends each item back.
+"""
+
+import sys
+
+import rpcnet
+
+service = rpcnet.Service(socket=sys.argv[1], drain=120, wait=120)
+
+
+@service.stream(sys.argv[2])
+async def repeat(items: rpcnet.Items[bytes]):
+    async for item in items:
+        yield item
+
+
+service.run()
