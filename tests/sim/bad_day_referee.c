@@ -16,10 +16,11 @@ static void print_processes(const struct day *d, uint32_t worker) {
   static const char *const names[] = { "back", "side", "front" };
   for (enum day_service s = SERVICE_BACK; s < SERVICE_COUNT; s++) {
     for (uint32_t i = 0; i < d->services[s].processes; i++)
-      printf("process service=%s worker=%u slots=%u job_ms=%u is_struck=%d rollout_ms=%u\n",
+      printf("process service=%s worker=%u slots=%u job_ms=%u is_struck=%d rollout_ms=%u "
+             "idle_methods=%u\n",
              names[s], worker, d->services[s].slots, d->services[s].job_ms,
-             day_strikes(d, s, worker, i),
-             d->trouble == TROUBLE_ROLLOUT && s == d->troubled ? day_rollout_ms(d, worker) : 0);
+             day_strikes(d, s, worker, i), s == d->troubled ? day_rollout_ms(d, worker) : 0,
+             s == d->troubled ? d->idle_methods : 0);
   }
 }
 

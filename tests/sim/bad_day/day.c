@@ -52,7 +52,7 @@ static void draw_flow(struct day *d) {
   do {
     f->service = idx < SERVICE_COUNT ? (d->troubled + idx) % SERVICE_COUNT
                                      : between(SERVICE_BACK, SERVICE_SIDE);
-    f->method = f->service == SERVICE_FRONT ? METHOD_MARKED : between(0, METHOD_COUNT - 1);
+    f->method = f->service == SERVICE_FRONT ? METHOD_MARKED : between(METHOD_PLAIN, METHOD_BATCH);
   } while (has_slots_of(d, f) || (f->service == SERVICE_BACK && f->method == METHOD_MARKED));
   f->path = paths[between(0, 4)];
   f->patience = between(PATIENCE_DEFAULT, PATIENCE_HANGS_UP);
@@ -70,6 +70,19 @@ static void draw_flow(struct day *d) {
   add_host(d, ROLE_CLIENT, 0);
 }
 
+/* One worker can serve it. */
+static void add_new_flow(struct day *d) {
+  struct day_flow *f = &d->flows[d->flow_count++];
+  *f = (struct day_flow){ .service = d->troubled,
+                          .method = METHOD_NEW,
+                          .host = d->plan.host_count,
+                          .path = PATH_GATEWAY,
+                          .patience_ms = DAY_DEFAULT_MS,
+                          .tries = 1,
+                          .load = 0.2 / d->workers };
+  add_host(d, ROLE_CLIENT, 0);
+}
+
 static int by_time(const void *a, const void *b) {
   const struct day_call *x = a, *y = b;
   return x->at_ms != y->at_ms ? (int)x->at_ms - (int)y->at_ms : (int)x->flow - (int)y->flow;
@@ -81,7 +94,10 @@ static void draw_calls(struct day *d) {
     abort();
   for (uint32_t i = 0; i < d->flow_count; i++) {
     const double capacity_per_ms = capacity_per_s(d, &d->flows[i]) / 1000;
-    double at_ms = 0;
+    double at_ms = d->flows[i].method == METHOD_NEW
+                       ? day_rollout_ms(d, 0) + 2 * d->services[d->troubled].job_ms +
+                             DAY_RESTART_MS + DAY_GOSSIP_MS
+                       : 0;
     while (at_ms < DAY_MS && d->call_count < CALLS_MOST) {
       const bool in_surge = d->trouble == TROUBLE_SURGE && i == 0 && at_ms >= DAY_TROUBLE_MS &&
                             at_ms < d->trouble_end_ms;
@@ -97,12 +113,14 @@ void day_draw(struct day *d, uint64_t seed) {
   rn_rng_init(&rng, seed);
   *d = (struct day){ .plan.seed = seed, .trouble = seed % TROUBLE_COUNT };
   d->directors = between(1, 2);
-  d->workers = between(2, DAY_WORKERS);
+  d->has_canary = d->trouble == TROUBLE_ROLLOUT && seed / TROUBLE_COUNT % 3 == 1;
+  d->workers = d->has_canary ? DAY_WORKERS : between(2, 3);
+  d->idle_methods = d->has_canary ? between(0, 120) : 0;
   for (uint32_t i = 0; i < d->directors + d->workers; i++)
     add_host(d, i < d->directors ? ROLE_DIRECTOR : ROLE_WORKER,
              lcores[between(0, i < d->directors ? 4 : 3)]);
   for (uint32_t s = 0; s < SERVICE_FRONT; s++) {
-    d->services[s].processes = between(1, DAY_PROCESSES);
+    d->services[s].processes = between(1, d->has_canary ? 2 : DAY_PROCESSES);
     d->services[s].slots = between(1, 2);
     d->services[s].job_ms = between(200, 1000);
   }
@@ -113,6 +131,8 @@ void day_draw(struct day *d, uint64_t seed) {
   d->surge = surges[between(0, 2)];
   for (uint32_t left = between(SERVICE_COUNT, DAY_FLOWS); left > 0; left--)
     draw_flow(d);
+  if (d->trouble == TROUBLE_ROLLOUT)
+    add_new_flow(d);
   add_host(d, ROLE_CLIENT, 0);
   draw_calls(d);
 }
@@ -159,8 +179,8 @@ const char *day_patience_name(enum day_patience patience) {
 
 const char *day_method_name(enum day_service service, enum day_method method) {
   static const char *const names[SERVICE_FRONT][METHOD_COUNT] = {
-    { "Job.back.plain", "Job.back.marked", "Job.back.stream", "Job.back.batch" },
-    { "Job.side.plain", "Job.side.marked", "Job.side.stream", "Job.side.batch" },
+    { "Job.back.plain", "Job.back.marked", "Job.back.stream", "Job.back.batch", "Job.back.new" },
+    { "Job.side.plain", "Job.side.marked", "Job.side.stream", "Job.side.batch", "Job.side.new" },
   };
   return service == SERVICE_FRONT ? "Job.front.order" : names[service][method];
 }
@@ -178,6 +198,8 @@ bool day_touches(const struct day *d, const struct day_flow *f) {
 }
 
 uint32_t day_rollout_ms(const struct day *d, uint32_t worker) {
+  if (d->trouble != TROUBLE_ROLLOUT || d->has_canary)
+    return d->has_canary && worker == 0 ? DAY_TROUBLE_MS : 0;
   return worker == d->workers - 1 ? d->trouble_end_ms
                                   : DAY_TROUBLE_MS - 1000 * (d->workers - worker);
 }

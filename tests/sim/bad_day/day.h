@@ -5,7 +5,7 @@
 
 #define DAY_MS         70000U /* in which calls are made */
 #define DAY_TROUBLE_MS 10000U /* when the trouble begins */
-#define DAY_WORKERS    3U
+#define DAY_WORKERS    6U     /* beside a canary; else there are two or three */
 #define DAY_PROCESSES  4U
 #define DAY_FLOWS      6U
 #define DAY_TRIES      3U
@@ -13,6 +13,7 @@
 #define DAY_RESTART_MS 1000U  /* of a process or a node */
 #define DAY_DEFAULT_MS 30000U /* the client library's deadline */
 #define DAY_OVERLOADS  36U
+#define DAY_GOSSIP_MS  5000U /* after which a director lists a new method */
 #define DAY_SLOWER     4U
 /* The calls in progress that a client and a gateway allow by default. */
 #define DAY_CLIENT_CALLS  4096U
@@ -20,7 +21,16 @@
 
 /* The only method of FRONT calls the marked method of BACK. */
 enum day_service { SERVICE_BACK, SERVICE_SIDE, SERVICE_FRONT, SERVICE_COUNT };
-enum day_method { METHOD_PLAIN, METHOD_MARKED, METHOD_STREAM, METHOD_BATCH, METHOD_COUNT };
+/* METHOD_NEW is a stream that a rollout adds. Its users look it up in the director's list before
+ * each call, as a new gateway does for gRPC. */
+enum day_method {
+  METHOD_PLAIN,
+  METHOD_MARKED,
+  METHOD_STREAM,
+  METHOD_BATCH,
+  METHOD_NEW,
+  METHOD_COUNT
+};
 enum day_patience { PATIENCE_DEFAULT, PATIENCE_SHORT, PATIENCE_HANGS_UP };
 
 /* The calls of one kind of user. No two flows have the same slots. */
@@ -43,8 +53,8 @@ enum day_trouble {
   TROUBLE_VANISHES,
   TROUBLE_SURGE,   /* of the first flow */
   TROUBLE_RESTART, /* of a worker, or with SCOPE_SERVICE of the first director */
-  /* The workers get, one by one, a version whose plain and marked methods have swapped their marks.
-   * The last one's machine vanishes before its turn. */
+  /* The workers get, one by one, a version whose plain and marked methods have swapped their marks, and that has METHOD_NEW.
+   * The last one's machine vanishes before its turn. Or only the first gets it, as a canary. */
   TROUBLE_ROLLOUT,
   TROUBLE_COUNT
 };
@@ -61,7 +71,7 @@ struct day {
   struct {
     uint32_t processes, slots, job_ms; /* on each worker; of each method in each process */
   } services[SERVICE_COUNT];
-  struct day_flow flows[DAY_FLOWS];
+  struct day_flow flows[DAY_FLOWS + 1];
   uint32_t flow_count;
 
   enum day_trouble trouble;
@@ -69,8 +79,9 @@ struct day {
   enum day_service troubled;
   uint32_t trouble_end_ms;
   double surge; /* the load meanwhile */
-  bool is_overload;
-  bool has_older_node; /* it need not cope as well with the trouble */
+  bool is_overload, has_canary;
+  uint32_t idle_methods; /* that the troubled service has besides, and nobody calls */
+  bool has_older_node;   /* it need not cope as well with the trouble */
 
   struct day_call *calls; /* in the order of their times */
   uint32_t call_count;
@@ -101,7 +112,7 @@ const char *day_method_name(enum day_service service, enum day_method method);
 bool day_strikes(const struct day *d, enum day_service service, uint32_t worker, uint32_t process);
 /* Whether the trouble touches the flow's method, one that it calls, or one in its process. */
 bool day_touches(const struct day *d, const struct day_flow *f);
-/* When the rollout reaches a worker. */
+/* When the rollout reaches a worker; 0: never. */
 uint32_t day_rollout_ms(const struct day *d, uint32_t worker);
 
 /* The service whose slots a flow uses. */
@@ -111,8 +122,9 @@ static inline enum day_service day_service_of(const struct day_flow *f) {
 static inline uint32_t day_slots(const struct day *d, enum day_service s, enum day_method m) {
   return m == METHOD_BATCH ? DAY_BATCH : d->services[s].slots;
 }
+static inline bool day_streams(enum day_method m) { return m == METHOD_STREAM || m == METHOD_NEW; }
 static inline bool day_loses_machine(const struct day *d) {
-  return d->trouble == TROUBLE_ROLLOUT ||
+  return (d->trouble == TROUBLE_ROLLOUT && !d->has_canary) ||
          (d->trouble == TROUBLE_VANISHES && d->scope == SCOPE_WORKER);
 }
 

@@ -79,6 +79,9 @@ static bool takes_calls(const struct queue *q, const struct slot *s) {
   if (s->call != NONE || restarts(q, s) || batch_ms(q, s) < q->now_ms ||
       (d->trouble == TROUBLE_CRASHES && q->now_ms < q->started_ms[s->worker][s->process]))
     return false;
+  const uint32_t rollout_ms = day_rollout_ms(d, s->worker);
+  if (q->flow->method == METHOD_NEW && (rollout_ms == 0 || q->now_ms < rollout_ms + DAY_RESTART_MS))
+    return false;
   if (!is_struck(q, s) || d->trouble == TROUBLE_SLOWS)
     return true;
   if (d->scope == SCOPE_SERVICE &&

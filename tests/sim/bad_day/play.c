@@ -47,7 +47,8 @@ static void run_machine(const struct day *d, uint32_t host) {
     here->has_trouble = true;
     begin_trouble(d, here, host);
   }
-  if (d->trouble == TROUBLE_ROLLOUT && host >= d->directors && !here->has_rolled_out &&
+  if (host >= d->directors && day_rollout_ms(d, host - d->directors) != 0 &&
+      !here->has_rolled_out &&
       machine_reached(machine_time_ns(day_rollout_ms(d, host - d->directors))))
     roll_out(d, here);
   for (bool has_worked = true; has_worked;) {

@@ -51,5 +51,5 @@ struct process {
  * whether there was something. */
 bool process_run(struct process *p, const char *socket);
 void process_kill(struct process *p, uint64_t start_ns);
-/* It drains, and starts again with swapped marks. */
+/* It drains, and starts again with swapped marks and METHOD_NEW. */
 void process_roll_out(struct process *p);

@@ -136,12 +136,19 @@ static void serve_methods(const struct process *p) {
   static const struct rpcnet_stream_events events = { RPCNET_SIZE(events), .open = on_open,
                                                       .end = on_event, .cancel = on_event };
   static uint32_t groups; /* the processes share this one, but not their slots */
-  for (enum day_method m = METHOD_PLAIN; m < METHOD_COUNT; m++) {
+  const struct day *d = p->stage->day;
+  for (uint32_t i = 0; p->service == d->troubled && i < d->idle_methods; i++) {
+    char name[32];
+    (void)snprintf(name, sizeof(name), "Job.idle.%u", d->trouble_end_ms + i);
+    (void)rpcnet_app_unary(p->app, name, on_plain);
+  }
+  for (enum day_method m = METHOD_PLAIN; m < (p->has_swapped_marks ? METHOD_COUNT : METHOD_NEW);
+       m++) {
     const char *name = day_method_name(p->service, m);
     char group[16];
     (void)snprintf(group, sizeof(group), "%u", groups++);
-    (void)rpcnet_app_concurrency(p->app, name, day_slots(p->stage->day, p->service, m), group);
-    if (m == METHOD_STREAM)
+    (void)rpcnet_app_concurrency(p->app, name, day_slots(d, p->service, m), group);
+    if (day_streams(m))
       (void)rpcnet_app_stream(p->app, name, &events);
     else if (is_marked(p, m))
       (void)rpcnet_app_idempotent(p->app, name, m == METHOD_PLAIN ? on_plain : on_marked);

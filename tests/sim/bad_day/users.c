@@ -43,6 +43,29 @@ static void note_end(struct user *user, const struct rpcnet_answer *a) {
 static void on_done(void *user, const struct rpcnet_answer *a) { note_end(user, a); }
 static void on_ready(void *user, struct rpcnet_stream *s) { (void)user, (void)s; }
 
+static void start(struct user *user, const struct rpcnet_parent *parent);
+
+static void on_list(void *ctx, const struct rpcnet_answer *a) {
+  static const struct rpcnet_answer unlisted = { .data = "not listed",
+                                                 .len = 10,
+                                                 .code = RPCNET_CODE_UNIMPLEMENTED };
+  struct user *user = ctx;
+  const char *name = day_method_name(user->flow->service, user->flow->method);
+  if (a->code != RPCNET_CODE_OK || memmem(a->data, a->len, name, strlen(name)) == NULL) {
+    note_end(user, a->code == RPCNET_CODE_OK ? &unlisted : a);
+    return;
+  }
+  rn_list_remove(&user->node);
+  start(user, NULL);
+}
+
+static void look_up(struct user *user) {
+  user->hangs_up_ns = NEVER;
+  rn_list_push_back(&user->users->open, &user->node);
+  (void)rpcnet_client_start(user->users->client, "rpcnet.describe", "", 0, DAY_DEFAULT_MS, on_list,
+                            user);
+}
+
 static void start(struct user *user, const struct rpcnet_parent *parent) {
   static const struct rpcnet_origin anonymous = { .family = 4 };
   const struct day_flow *f = user->flow;
@@ -62,11 +85,11 @@ static void start(struct user *user, const struct rpcnet_parent *parent) {
   if (f != NULL && f->path == PATH_GATEWAY) {
     o.caller_key = 1 + user->number;
     o.origin = &anonymous;
-    o.limit_ms = f->method != METHOD_STREAM ? GATEWAY_LIMIT_MS : 0;
+    o.limit_ms = day_streams(f->method) ? 0 : GATEWAY_LIMIT_MS;
   }
   machine_trace("try %u of %s starts", user->number, method);
   rn_list_push_back(&user->users->open, &user->node);
-  if (f == NULL || f->method != METHOD_STREAM) {
+  if (f == NULL || !day_streams(f->method)) {
     user->unary = rpcnet_client_start_with(client, method, "", 0, &o, on_done, user);
     return;
   }
@@ -129,7 +152,9 @@ static void start_new(struct users *u) {
     const struct day_flow *f = &d->flows[d->calls[u->next_call].flow];
     if (f->host == u->host && !machine_reached(machine_time_ns(d->calls[u->next_call].at_ms)))
       break;
-    if (f->host == u->host)
+    if (f->host == u->host && f->method == METHOD_NEW)
+      look_up(user_new(u, f, try_number(u->next_call, 0)));
+    else if (f->host == u->host)
       start(user_new(u, f, try_number(u->next_call, 0)), NULL);
   }
   while (u->host == d->plan.host_count - 1 && !rn_list_empty(&u->stage->children)) {

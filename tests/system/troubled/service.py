@@ -94,5 +94,9 @@ else:
     for name in "plain", "marked":
         service.method(f"Job.{PROCESS.service}.{name}", concurrency=PROCESS.slots, idempotent=name == MARKED)(unary)
     service.stream(f"Job.{PROCESS.service}.stream", concurrency=PROCESS.slots)(stream)
+    if "swapped" in sys.argv:
+        service.stream(f"Job.{PROCESS.service}.new", concurrency=PROCESS.slots)(stream)
+    for idx in range(PROCESS.idle_methods):
+        service.method(f"Job.idle.{DAY.to_ms + idx}")(unary)
     service.batch(f"Job.{PROCESS.service}.batch", max_size=DAY.batch, max_wait=0.005)(batch)
 service.run()

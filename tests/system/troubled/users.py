@@ -20,7 +20,7 @@ async def over_http(flow, number):
     if flow.patience == "deadline":
         headers["Connect-Timeout-Ms"] = flow.patience_ms
     body = await post(SERVER, flow.method, b"x", headers)
-    if flow.method.endswith(".stream") and b"event: end\ndata: {}" not in body:
+    if flow.method.endswith((".stream", ".new")) and b"event: end\ndata: {}" not in body:
         raise ConnectionError(body[-200:])
 
 
