@@ -88,7 +88,7 @@ static void follow(struct rn_limit *l, uint32_t among, uint64_t took_ns) {
   const uint32_t part = is_bold(l) ? HIDDEN_PART : 2 * HIDDEN_PART;
   const uint64_t spare_ns = l->budget_ns > l->base_ns ? (l->budget_ns - l->base_ns) / part : 0;
   if (is_below_proven(l))
-    l->most += RN_LIMIT_ONE / 2;
+    l->most += RN_LIMIT_ONE;
   else if (spare_ns > 0 && 9 * l->base_ns > 4 * l->budget_ns)
     follow_long(l, among, took_ns);
   else if (l->took_ns > l->base_ns + spare_ns)
