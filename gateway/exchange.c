@@ -590,8 +590,12 @@ void rn_gw_exchange_ask(struct rn_gw_exchange *x) {
   const char *method = x->request->method;
   x->state = RN_GW_ASKED;
   x->upstream = rn_gw_upstream_take(x->loop);
-  x->call = rpcnet_client_start(x->upstream->client, RN_DESCRIBE_METHOD, method, strlen(method),
-                                RN_GW_CONNECT_MS, on_done, x);
+  /* With a schema, the question goes to each worker whose filter of methods has the name. */
+  const struct rpcnet_call_options o = { RPCNET_SIZE(o), .timeout_ms = RN_GW_CONNECT_MS,
+                                         .schema =
+                                             x->loop->catalog.tells ? RN_SCHEMA_UNDESCRIBED : 0 };
+  x->call = rpcnet_client_start_with(x->upstream->client, RN_DESCRIBE_METHOD, method,
+                                     strlen(method), &o, on_done, x);
   if (x->call == 0) {
     leave_upstream(x);
     rn_gw_fail_for_memory(x);

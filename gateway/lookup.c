@@ -1,4 +1,6 @@
 /* gateway/lookup.c: decides how an exchange calls its method. */
+#include <sys/param.h>
+
 #include "gateway/exchange.h"
 #include "gateway/upstream.h"
 #include "wire/describe.h"
@@ -71,6 +73,15 @@ void rn_gw_look_up_answer(struct rn_gw_exchange *x, const struct rpcnet_answer *
     await_service(x);
 }
 
+/* Only the list says whether the method streams. In the end the call counts as unary. */
+static bool awaits_kind(const struct rn_gw_exchange *x) {
+  const uint64_t most_ns =
+      x->names_deadline ? MIN(GOSSIP_NS, (x->deadline_ns - x->since_ns) / 2) : GOSSIP_NS;
+  return x->loop->catalog.tells &&
+         (x->form->protocol == RN_HTTP_GRPC || x->request->wants_events) &&
+         rn_gw_now(x->loop) - x->since_ns < most_ns;
+}
+
 /* A list may be old or partial, and has nothing of workers that have left. So it never proves that
  * a method is absent. Plain bytes in one message need neither kind nor types. */
 static bool must_ask(const struct rn_gw_exchange *x) {
@@ -78,9 +89,7 @@ static bool must_ask(const struct rn_gw_exchange *x) {
       (x->form->codec == RN_HTTP_BYTES && x->form->protocol == RN_HTTP_UNARY &&
        !x->request->wants_events))
     return false;
-  const struct rn_gw_catalog *c = &x->loop->catalog;
-  const bool awaits_gossip = c->tells && rn_gw_now(x->loop) - x->since_ns < GOSSIP_NS;
-  return !x->has_asked || (x->exists && (c->is_partial || awaits_gossip));
+  return !x->has_asked || (x->exists && (x->loop->catalog.is_partial || awaits_kind(x)));
 }
 
 void rn_gw_look_up(struct rn_gw_exchange *x) {

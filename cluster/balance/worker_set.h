@@ -39,6 +39,7 @@ struct rn_bal_worker {
   uint16_t slot;    /* cluster/balance/load.h */
   uint8_t text_len;
   uint8_t flags;   /* enum rn_bal_flag */
+  uint32_t zero;   /* snapshots are compared as bytes */
   uint64_t digest; /* as RN_DIGEST_TAG; 0: it does not say */
   struct rn_offer offer;
 };

@@ -24,7 +24,7 @@
 #include "wire/context.h"
 
 #define ASKED_ALIKE  4u  /* of the workers that announce the same methods */
-#define ASKED_ABOUT  32U /* of those, about one method: as many as its call would try */
+#define ASKED_ABOUT  32U /* of those, if none announces the method: as many as its call would try */
 #define ASKED_MOST   512u
 #define ERROR_PREFIX "Stream error: " /* the fan-out puts it before a worker's text */
 #define CALLS        64u
@@ -374,10 +374,7 @@ static void ask_about(struct describe *d, struct rn_call *c, const char *method,
   }
   /* A version can be called before gossip tells of it, so a question about one goes to all. */
   if (d->chosen_count == 0)
-    choose(d, place, rn_bal_key(method, len),
-           rn_rpc_schema(c) != 0 ? ASKED_MOST
-           : d->is_for_mark      ? ASKED_ALIKE
-                                 : ASKED_ABOUT);
+    choose(d, place, rn_bal_key(method, len), rn_rpc_schema(c) != 0 ? ASKED_MOST : ASKED_ALIKE);
   for (uint32_t i = 0; i < d->chosen_count; i++)
     is_announced |= has_offer(d->chosen[i]);
   /* A service takes calls before gossip tells of it. */

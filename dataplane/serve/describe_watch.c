@@ -12,6 +12,8 @@
 
 /* A method stays in the list for RN_CONFIG_RESTART_NS after its service has gone. */
 #define QUIET_NS (RN_CONFIG_RESTART_NS + UINT64_C(1000000000))
+/* Not every change is announced, and a client may have moved on to another director. */
+#define ROUND_NS UINT64_C(300000000000)
 #define STEP     64U /* watchers in one turn */
 #define STEP_NS  UINT64_C(100000)
 
@@ -26,7 +28,7 @@ struct watch {
   struct rn_handler handler;
   struct rn_timer timer;
   struct rn_list waiting, told, ending;
-  uint64_t changed_ns, count;
+  uint64_t changed_ns, round_ns, count;
   bool drains;
 };
 
@@ -34,7 +36,7 @@ static void run_at(struct watch *w, uint64_t at_ns) {
   rn_wheel_set(rn_quic_wheel(w->env->quic), &w->timer, at_ns);
 }
 
-/* Workers of version 0.1.2 or of the Rust crate, and those with plugins, announce no change. */
+/* A worker without a digest announces no change. */
 static bool hears_all_workers(const struct watch *w) {
   struct rn_director *d = rn_modules_find(w->env->modules, &rn_module_director);
   for (uint32_t place = 0; d != NULL && place < RN_DIRECTOR_PLACES; place++) {
@@ -80,6 +82,11 @@ static void on_timer(struct rn_timer *t) {
   struct watch *w = RN_LIST_ENTRY(t, struct watch, timer);
   const uint64_t now_ns = rn_quic_now(w->env->quic);
   const bool is_quiet = now_ns >= w->changed_ns + QUIET_NS;
+  if (now_ns >= w->round_ns) {
+    rn_list_append(&w->ending, &w->told);
+    rn_list_append(&w->ending, &w->waiting);
+    w->round_ns = now_ns + ROUND_NS;
+  }
   const bool tells = is_quiet && !rn_list_empty(&w->waiting) && hears_all_workers(w);
   uint32_t left = STEP;
   for (; left > 0 && !rn_list_empty(&w->ending); left--)
@@ -90,10 +97,14 @@ static void on_timer(struct rn_timer *t) {
     run_at(w, now_ns + STEP_NS);
   else if (!is_quiet && !rn_list_empty(&w->waiting))
     run_at(w, w->changed_ns + QUIET_NS);
+  else if (w->count > 0)
+    run_at(w, w->round_ns);
 }
 
 static void on_open(struct rn_call *c) {
   struct watch *w = RN_LIST_ENTRY(rn_call_handler(c), struct watch, handler);
+  if (w->count == 0)
+    w->round_ns = rn_quic_now(w->env->quic) + ROUND_NS;
   enlist(w, w->drains ? &w->ending : &w->waiting, c);
   run_at(w, rn_quic_now(w->env->quic));
 }

@@ -15,6 +15,7 @@
 #define NO_MEMORY    "the gateway has no memory left"
 #define ASK_EVERY_NS RN_NS_PER_S
 #define DOUBT_NS     (RN_NS_PER_S / 2)
+#define SPREAD_NS    (RN_NS_PER_S / 2) /* or all threads of all gateways would ask at once */
 #define OLD_NS       (2 * RN_NS_PER_S)
 #define STALE_NS     (10 * RN_NS_PER_S)
 #define ANSWER_MS    (RN_GW_CONNECT_MS + 5000) /* the error of the connection says more */
@@ -275,7 +276,8 @@ void rn_gw_catalog_refresh(struct rn_gw_loop *l) {
 }
 
 void rn_gw_catalog_refresh_later(struct rn_gw_loop *l) {
-  rn_wheel_set(&l->wheel, &l->catalog.timer, rn_gw_now(l) + RN_NS_PER_MS);
+  rn_wheel_set(&l->wheel, &l->catalog.timer,
+               rn_gw_now(l) + RN_NS_PER_MS + (l->host_key[0] * SPREAD_NS >> 8U));
 }
 
 static void on_timer(struct rn_timer *t) {

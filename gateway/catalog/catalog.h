@@ -89,7 +89,7 @@ static inline bool rn_gw_says_away(const struct rpcnet_answer *a) {
 
 void rn_gw_catalog_init(struct rn_gw_catalog *c);
 void rn_gw_catalog_refresh(struct rn_gw_loop *l);
-/* The same in a later turn. */
+/* The same, within half a second. */
 void rn_gw_catalog_refresh_later(struct rn_gw_loop *l);
 
 /* False: put the exchange into `waiting`, and ask again when it runs. */

@@ -45,7 +45,8 @@ enum rn_prospect rn_overload_prospect(const struct rn_overload *o, const struct 
   const uint64_t used_ns = now_ns - w->since_ns + w->rtt_ns;
   /* The spread hides rare long jobs, which may still be much of the work. No order would save
    * one that is longer than the whole budget. */
-  const uint64_t likely_ns = o->job_ns != 0 ? o->job_ns + 6 * o->job_spread_ns : budget_ns / 2;
+  const bool is_untimed = o->job_ns == 0 && budget_ns < whole_time_ns(w);
+  const uint64_t likely_ns = is_untimed ? budget_ns / 2 : o->job_ns + 6 * o->job_spread_ns;
   const bool has_tail =
       o->slow_ns > likely_ns && o->slow_ns > 4 * o->job_ns && o->slow_ns < budget_ns;
   if (used_ns + (has_tail ? o->slow_ns : likely_ns) <= budget_ns - budget_ns / 16)

@@ -7,6 +7,11 @@
 #include "wire/schema.h"
 
 bool rn_versions_add(struct rn_versions *v, struct rn_version one) {
+  for (uint32_t i = 0; i < v->count;
+       i++) { /* hundreds of workers send the same, and a hash is slow */
+    if (v->of[i].len == one.len && memcmp(v->of[i].text, one.text, one.len) == 0)
+      return true;
+  }
   if (v->count == RN_VERSIONS_MAX)
     return true;
   const uint64_t schema = rn_schema_hash(one.text, one.len);

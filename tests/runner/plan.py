@@ -131,7 +131,7 @@ SYSTEM = [
     system("filters.py", 10),
     system("grpc_servicers.py", 20, "build/clang"),
     system("gateway.py", 20, "build/clang"),
-    system("gateway_calls.py", 25, "build/clang"),
+    system("gateway_calls.py", 60, "build/clang"),
     system("gateway_limits.py", 30, "build/clang"),
     system("guard.sh", 55, pace=Pace.COMPUTES),
     system("hardened.py", 40, pace=Pace.COMPUTES),

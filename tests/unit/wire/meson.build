@@ -1,5 +1,5 @@
 foreach row : [
-  {'names': ['director_list', 'setback', 'tags', 'trace_state', 'worker_list'], 'deps': [wire_dep, util_dep]},
+  {'names': ['director_list', 'setback', 'tags', 'trace_state', 'versions', 'worker_list'], 'deps': [wire_dep, util_dep]},
   {'names': ['random'], 'deps': [wire_dep, util_dep], 'timeout': 120},
   {'names': ['context'], 'deps': [wire_dep, util_dep],
    'c_args': '-DRN_PROTOCOL_PAGE="@0@"'.format(meson.project_source_root() / 'docs/reference/protocol.md')},
