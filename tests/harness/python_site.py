@@ -4,6 +4,7 @@ import ctypes
 import hashlib
 import importlib.util
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -41,6 +42,14 @@ def use_package(work):
         (site / "rpcnet" / path.name).symlink_to(path)
     os.environ["PYTHONPATH"] = str(site)
     sys.path.insert(0, str(site))
+    return site
+
+
+def released_package(work, build, python="sdk/python"):
+    """The directory with the package of a build that tests/released/build has made. python: where that release has it."""
+    site = Path(work, "old-site")
+    shutil.copytree(Path(*Path(build).parts[:2], python, "rpcnet"), site / "rpcnet")
+    shutil.copy(Path(build, python, "_native.abi3.so"), site / "rpcnet")
     return site
 
 

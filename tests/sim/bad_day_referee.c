@@ -28,7 +28,8 @@ static void print_day(const struct day *d) {
   printf("day trouble=%s from_ms=%u to_ms=%u is_of_service=%d loses_machine=%d directors=%u",
          day_trouble_name(d->trouble), DAY_TROUBLE_MS, d->trouble_end_ms, d->scope == SCOPE_SERVICE,
          day_loses_machine(d), d->directors);
-  printf(" restart_ms=%u slower=%u batch=%u\n", DAY_RESTART_MS, DAY_SLOWER, DAY_BATCH);
+  printf(" restart_ms=%u slower=%u batch=%u has_subscription=%d\n", DAY_RESTART_MS, DAY_SLOWER,
+         DAY_BATCH, d->has_subscription);
   for (uint32_t i = 0; i < d->directors + d->workers; i++)
     printf("node lcores=%u\n", d->plan.hosts[i].lcores);
   for (uint32_t i = 0; i < d->workers; i++)

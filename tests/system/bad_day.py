@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The test of a bad day, with real processes and default settings. tests/sim/bad_day_referee draws the users and the trouble
 of a seed, and compares the results with those of its oracle. A seed takes about 80 s. In every fourth one, the first
-worker is of the last release.
+worker and its Python package are of the last release.
 
 example: tests/system/bad_day.py --seed 1 --seeds 20 --jobs 3
 """
@@ -20,7 +20,7 @@ from cases import case, command_line, main  # noqa: E402
 from drawn import read_plan  # noqa: E402
 from fleet import Fleet  # noqa: E402
 from nodes import PATIENCE_S, check, run, until  # noqa: E402
-from python_site import use_package  # noqa: E402
+from python_site import released_package, use_package  # noqa: E402
 
 LONGEST_S = 170  # the last call may try three times
 
@@ -40,7 +40,7 @@ class Process:
 
     def start(self):
         self.program = self.day.serve(self.day.workers[self.plan.worker], HERE / "troubled/service.py", self.day.path, self.number, self.day.addr,
-                                      *["swapped"] * self.is_swapped)
+                                      *["swapped"] * self.is_swapped, PYTHONPATH=str(self.day.sites[self.plan.worker > 0]))
 
     def kill(self, until_ms):
         self.program.process.kill()
@@ -62,7 +62,8 @@ class Day(Fleet):
         super().__init__(world, ["Job.*"], patient=False, limits=None)
         self.path, self.plan = path, read_plan(path)
         self.day, self.processes, self.users, self.servers = self.plan["day"][0], [], [], {}
-        use_package(world.work)
+        site = use_package(world.work)
+        self.sites = released_package(world.work, old_build) if old_build else site, site  # of the first worker, and of the others
         for node in self.plan["node"][:self.day.directors]:
             self.add_director(lcores={"count": node.lcores})
         for node in self.plan["node"][self.day.directors:]:
@@ -81,6 +82,8 @@ class Day(Fleet):
                       for host, (place, server) in self.servers.items()]
         for program in self.users:
             program.awaits("ready")
+        if self.day.has_subscription:
+            self.program("subscriber", self.world.place(), f"{self.world.build}/tools/rpcnet-call", self.addr, "--stream", "Job.front.watch", "x").awaits("first")
         Path(f"{self.path}.began").write_text(str(began := time.monotonic()), encoding="utf-8")
         for program in self.users:
             program.process.send_signal(signal.SIGUSR1)

@@ -10,7 +10,6 @@ example: tests/system/mixed_versions.py --release last '*_all_workers'
 """
 import itertools
 import re
-import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -20,7 +19,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
 from cases import Skipped, case, command_line, fixture, main
 from fleet import Fleet
 from nodes import BUILD, PATIENCE_S, Node, Place, World, check, run, until
-from python_site import use_package
+from python_site import released_package, use_package
 
 PARSER = command_line(__doc__)
 PARSER.add_argument("--release", default="da1da1a0", metavar="COMMIT", help="or `last`, which tests/released/build declares; default: da1da1a0")
@@ -55,9 +54,7 @@ def fleet(release: None, world: World) -> Iterator[Fleet]:
 
 def programs(world: World, script: str = "jobs.py") -> dict[str, list[str]]:
     """The command of a script of tests/released for each version."""
-    old = Path(world.work, "old")
-    shutil.copytree(SOURCES["old"] / PYTHON / "rpcnet", old / "rpcnet")
-    shutil.copy(f"{BUILDS['old']}/{PYTHON}/_native.abi3.so", old / "rpcnet")
+    old = released_package(world.work, BUILDS["old"], PYTHON)
     pythons = {version: ["env", f"PYTHONPATH={site}", sys.executable, "-B"] for version, site in (("old", old), ("new", use_package(world.work)))}
     for version, python in () if IS_EARLY else pythons.items():
         said = run(*python, "-c", "import rpcnet; print(rpcnet.__version__)").strip()

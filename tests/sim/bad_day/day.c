@@ -10,6 +10,7 @@
 
 #define LINK_BYTES_S 125000000U
 #define CALLS_MOST   100000U
+#define RATE_CROWD   300.0
 #define RATE_MOST    20.0 /* of one flow on a good day, so that a seed takes seconds */
 
 static const double surges[] = { 1.2, 2, 10 };
@@ -61,7 +62,13 @@ static void draw_flow(struct day *d) {
                        : between(3, 6) * d->services[day_service_of(f)].job_ms + 500;
   f->tries = between(0, 2) == 0 ? DAY_TRIES : 1;
   f->load = fmin(0.2 + 0.4 * fraction(), RATE_MOST / capacity_per_s(d, f));
-  if (idx > 0 && between(0, 1) == 0) { /* a program shares its client among services */
+  if (d->has_crowd && idx == 0) {
+    f->patience = PATIENCE_DEFAULT;
+    f->patience_ms = DAY_DEFAULT_MS;
+    f->load = RATE_CROWD / capacity_per_s(d, f);
+  }
+  if (idx > 0 && (between(0, 1) == 0 ||
+                  (d->has_crowd && idx == 1))) { /* a program shares its client among services */
     f->host = f[-1].host;
     f->path = f[-1].path;
     return;
@@ -108,6 +115,20 @@ static void draw_calls(struct day *d) {
   qsort(d->calls, d->call_count, sizeof(*d->calls), by_time);
 }
 
+/* Some kinds of trouble do harm only beside a certain user, whom chance would hardly draw. */
+static void add_rare_users(struct day *d, uint64_t round) {
+  d->has_subscription = d->trouble == TROUBLE_RESTART && round % 2 == 1;
+  d->has_crowd = d->trouble == TROUBLE_VANISHES && round % 6 == 3;
+  if (d->has_subscription)
+    d->trouble_end_ms = DAY_TROUBLE_MS + DAY_DRAIN_MS + DAY_RESTART_MS;
+  if (!d->has_crowd)
+    return;
+  d->scope = SCOPE_SERVICE;
+  d->trouble_end_ms = DAY_TROUBLE_MS + 20000;
+  d->services[d->troubled].slots = DAY_BATCH;
+  d->services[d->troubled].job_ms = 10;
+}
+
 void day_draw(struct day *d, uint64_t seed) {
   static const uint32_t lcores[] = { 1, 1, 2, 4, 16 };
   rn_rng_init(&rng, seed);
@@ -129,6 +150,7 @@ void day_draw(struct day *d, uint64_t seed) {
   d->troubled = between(SERVICE_BACK, SERVICE_SIDE);
   d->trouble_end_ms = DAY_TROUBLE_MS + between(8000, 20000);
   d->surge = surges[between(0, 2)];
+  add_rare_users(d, seed / TROUBLE_COUNT);
   for (uint32_t left = between(SERVICE_COUNT, DAY_FLOWS); left > 0; left--)
     draw_flow(d);
   if (d->trouble == TROUBLE_ROLLOUT)
@@ -212,6 +234,8 @@ void day_print(const struct day *d) {
          day_trouble_name(d->trouble), scopes[d->scope],
          d->troubled == SERVICE_BACK ? "back" : "side", d->surge, DAY_TROUBLE_MS,
          d->trouble_end_ms);
+  if (d->has_subscription)
+    puts("  a subscription is open");
   for (const struct day_flow *f = d->flows; f < d->flows + d->flow_count; f++) {
     const enum day_service s = day_service_of(f);
     printf("  %s: %u processes of %u slots, jobs of %u ms, load %.2f; host %u, %s, %s %u ms, %u "

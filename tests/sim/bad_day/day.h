@@ -13,7 +13,9 @@
 #define DAY_RESTART_MS 1000U  /* of a process or a node */
 #define DAY_DEFAULT_MS 30000U /* the client library's deadline */
 #define DAY_OVERLOADS  36U
-#define DAY_GOSSIP_MS  5000U /* after which a director lists a new method */
+#define DAY_GOSSIP_MS  5000U  /* after which a director lists a new method */
+#define DAY_DRAIN_MS   33000U /* of a node that a subscription holds up, with its announcement */
+#define DAY_WATCH      "Job.front.watch"
 #define DAY_SLOWER     4U
 /* The calls in progress that a client and a gateway allow by default. */
 #define DAY_CLIENT_CALLS  4096U
@@ -80,6 +82,8 @@ struct day {
   uint32_t trouble_end_ms;
   double surge; /* the load meanwhile */
   bool is_overload, has_canary;
+  bool has_subscription; /* the last host opens a stream of DAY_WATCH, which never ends */
+  bool has_crowd;        /* the first flow makes enough calls to fill the client that it shares */
   uint32_t idle_methods; /* that the troubled service has besides, and nobody calls */
   bool has_older_node;   /* it need not cope as well with the trouble */
 

@@ -56,12 +56,16 @@ static bool has_learnt(const struct queue *q) {
   return q->failures >= LEARN_CALLS || q->now_ms >= DAY_TROUBLE_MS + LEARN_MS;
 }
 
-/* A node that restarts first finishes its jobs. */
+/* A node that restarts first finishes its jobs, and waits for a subscription until its limit. The only director meanwhile takes the calls whose named deadline is before that. No server knows how long the others would take. */
 static bool restarts(const struct queue *q, const struct slot *s) {
   const struct day *d = q->day;
   const bool is_away = d->scope == SCOPE_SERVICE ? d->directors == 1 : s->worker == d->workers - 1;
+  const uint32_t end_ms = DAY_TROUBLE_MS + (d->has_subscription ? DAY_DRAIN_MS : q->job_ms);
+  if (d->scope == SCOPE_SERVICE && d->has_subscription && q->flow->patience == PATIENCE_SHORT &&
+      q->now_ms + q->flow->patience_ms <= end_ms)
+    return false;
   return d->trouble == TROUBLE_RESTART && is_away && q->now_ms >= DAY_TROUBLE_MS &&
-         q->now_ms < DAY_TROUBLE_MS + q->job_ms + DAY_RESTART_MS;
+         q->now_ms < end_ms + DAY_RESTART_MS;
 }
 
 /* When the batch of the slot's process has begun; NONE: it runs none. */

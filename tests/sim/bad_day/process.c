@@ -72,6 +72,9 @@ static void on_open(struct rpcnet_call *c) {
 }
 static void on_event(struct rpcnet_call *c) { (void)c; }
 
+static void on_watch(struct rpcnet_call *c) { (void)rpcnet_call_send(c, "first", 5); }
+static void on_unwatch(struct rpcnet_call *c) { rpcnet_call_end(c); }
+
 static void on_batched(struct rpcnet_call *c, const void *params, size_t len) {
   struct process *p = rpcnet_call_user(c);
   (void)params, (void)len;
@@ -160,6 +163,14 @@ static void serve_methods(const struct process *p) {
   }
 }
 
+static void serve_front(const struct process *p) {
+  static const struct rpcnet_stream_events events = { RPCNET_SIZE(events), .open = on_watch,
+                                                      .end = on_event, .cancel = on_unwatch };
+  (void)rpcnet_app_unary(p->app, day_method_name(SERVICE_FRONT, METHOD_PLAIN), on_order);
+  if (p->stage->day->has_subscription)
+    (void)rpcnet_app_stream(p->app, DAY_WATCH, &events);
+}
+
 static void start(struct process *p, const char *socket) {
   const struct rpcnet_app_options options = { RPCNET_SIZE(options), .user = p };
   p->has_swapped_marks |= p->is_stopping;
@@ -169,7 +180,7 @@ static void start(struct process *p, const char *socket) {
   rn_list_init(&p->gathered);
   p->app = rpcnet_app_open(socket, &options);
   if (p->service == SERVICE_FRONT)
-    (void)rpcnet_app_unary(p->app, day_method_name(SERVICE_FRONT, METHOD_PLAIN), on_order);
+    serve_front(p);
   else
     serve_methods(p);
   must(rpcnet_app_fd(p->app) < 0, rpcnet_app_error(p->app));

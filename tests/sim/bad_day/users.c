@@ -181,6 +181,8 @@ static void open_client(struct users *u) {
   u->client = path == PATH_CLUSTER ? rpcnet_cluster_open(servers, &options, NULL)
                                    : rpcnet_client_open(servers, &options);
   must(rpcnet_client_fd(u->client) < 0, rpcnet_client_error(u->client));
+  if (d->has_subscription && u->host == d->plan.host_count - 1)
+    (void)rpcnet_stream_end(rpcnet_stream_open_with(u->client, DAY_WATCH, NULL, on_ready, NULL));
 }
 
 void users_run(struct users *u) {

@@ -87,9 +87,15 @@ async def order(_: bytes, call: rpcnet.Call) -> bytes:
     return b"done"
 
 
+async def watch(_: rpcnet.Items[bytes]):
+    yield b"first"
+    await asyncio.Event().wait()
+
+
 service = rpcnet.Service(wait=120)
 if PROCESS.service == "front":
     service.method("Job.front.order")(order)
+    service.stream("Job.front.watch")(watch)
 else:
     for name in "plain", "marked":
         service.method(f"Job.{PROCESS.service}.{name}", concurrency=PROCESS.slots, idempotent=name == MARKED)(unary)
