@@ -1,6 +1,7 @@
 """The service and the client of tests/system/mixed_versions.py. They use only what the package of 92b97d6 has.
 
-usage: jobs.py serve
+usage: jobs.py serve [marked]
+       jobs.py first SERVERS CA                          one job of each of many clients
        jobs.py call NAME SERVER CA plain|cluster|grpc    grpc: SERVER is a gateway without TLS"""
 import importlib
 import os
@@ -27,7 +28,7 @@ def jobs(items: Iterable[bytes]) -> Iterator[bytes]:
 
 def serve() -> None:
     service = rpcnet.Service(calls=1)
-    service.method(job)
+    service.method(job, idempotent="marked" in sys.argv)
     service.stream(jobs)
     service.run()
 
@@ -52,7 +53,17 @@ def call(name: str, server: str, ca: str, kind: str) -> None:
             call_all(name, lambda request: client.call("job", request, timeout=60), lambda request: client.stream("jobs", request, timeout=60))
 
 
+def first(servers: str, ca: str) -> None:
+    for _ in range(16):
+        with rpcnet.Client(servers, ca=ca, server_name="localhost") as client:
+            client.call("health", b"", timeout=60)
+            time.sleep(0.1)  # it learns of the other director
+            client.call("job", b"first", timeout=60)
+
+
 if sys.argv[1] == "serve":
     serve()
+elif sys.argv[1] == "first":
+    first(*sys.argv[2:])
 else:
     call(*sys.argv[2:])

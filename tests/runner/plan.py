@@ -148,7 +148,7 @@ SYSTEM = [
     system("local_calls.py", 10),
     system("long_jobs.py", 40, "build/clang"),
     system("metrics.sh", 20),
-    system("mixed_versions.py --release last '*_all_workers' items_new_director_old_worker_old_service", 30, "build/clang", "last release"),
+    system("mixed_versions.py --release last '*_all_workers' 'marked_jobs*' items_new_director_old_worker_old_service", 30, "build/clang", "last release"),
     system("networks.py", 10),
     system("node.sh", 10),
     system("oversight.py", 20, "build/clang"),

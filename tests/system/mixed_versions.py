@@ -130,6 +130,22 @@ def mix(name: str, director_version: str, pairs: list[tuple[str, str]], **route:
     declare(f"{director_version}_director_{name}", lambda fleet: play(fleet, director_version, pairs, route))
 
 
+@case
+def marked_jobs_pass_full_and_older_workers(fleet: Fleet) -> None:
+    """A client of two directors sends the mark. A full worker turns its call back, and the next worker does not know marks."""
+    jobs, place = programs(fleet.world), fleet.world.place()
+    fleet.routes[0]["strategy"] = "round_robin"
+    fleet.add_director(), fleet.add_director()
+    full, _ = (fleet.add_worker(*jobs[version], "serve", "marked", build=BUILDS[version]) for version in ("new", "old"))
+    fleet.start("job")
+    holder = fleet.enter_context(place.popen(f"{BUILD}/tools/rpcnet-call", full.addr, "--stream", "jobs", stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+    holder.stdin.write(b"first\n")
+    holder.stdin.flush()
+    check(holder.stdout.readline().startswith(b"first"), "the stream has not begun")
+    clients = fleet.program("clients", place, *jobs["new"], "first", fleet.addr, fleet.ca)
+    check(clients.wait() == 0, clients.log()[-400:])
+
+
 def pass_items(fleet: Fleet, director_version: str, node_version: str, service_version: str) -> None:
     items, place = programs(fleet.world, "items.py"), fleet.world.place()
     start(fleet, director_version, [(node_version, service_version)], items, "split")

@@ -336,7 +336,7 @@ static int begin_next(struct fwd_try *t, struct rn_setback s, enum rn_retry_verd
   else if (verdict != RN_RETRY_WAIT)
     rn_dispatch_unfit(&k->job, key);
   const int err = try_begin(k, other_of(t), NULL);
-  if (err != RN_OK && k->met_older && k->marking == MARKING_REQUIRED)
+  if (err != RN_OK && k->met_older && k->marking == MARKING_REQUIRED && verdict != RN_RETRY_WAIT)
     return s.kind == RN_SETBACK_UNMARKED ? RN_ERR_NOENT : err; /* its client asks for the mark */
   return err != RN_OK && (verdict == RN_RETRY_WAIT || is_passing(s)) ? RN_ERR_AGAIN : err;
 }
