@@ -35,26 +35,25 @@ class Process:
 
     def __init__(self, day, number):
         self.day, self.number, self.plan = day, number, day.plan["process"][number]
-        self.program, self.start_ms, self.is_swapped = None, 0, False
-        self.start()
+        self.is_swapped = False
+        self.start(0)
 
-    def start(self):
-        self.program = self.day.serve(self.day.workers[self.plan.worker], HERE / "troubled/service.py", self.day.path, self.number, self.day.addr,
+    def start(self, at_ms):
+        """Python takes seconds to start on a busy machine, so the process starts now, and attaches at that time."""
+        self.program = self.day.serve(self.day.workers[self.plan.worker], HERE / "troubled/service.py", self.day.path, self.number, self.day.addr, at_ms,
                                       *["swapped"] * self.is_swapped, PYTHONPATH=str(self.day.sites[self.plan.worker > 0]))
 
     def kill(self, until_ms):
         self.program.process.kill()
-        self.program, self.start_ms = None, until_ms
+        self.is_swapped |= self.plan.rollout_ms > 0
+        self.start(until_ms)
 
     def look(self, now_ms):
         if 0 < self.plan.rollout_ms <= now_ms and not self.is_swapped:
             self.is_swapped = True
-            if self.program:
-                self.program.process.terminate()
-        if self.program and self.program.process.poll() is not None:
-            self.program, self.start_ms = None, now_ms + self.day.day.restart_ms
-        if not self.program and now_ms >= self.start_ms:
-            self.start()
+            self.program.process.terminate()
+        if self.program.process.poll() is not None:
+            self.start(now_ms + self.day.day.restart_ms)
 
 
 class Day(Fleet):

@@ -1,4 +1,4 @@
-"""usage: service.py DAY PROCESS DIRECTORS [swapped]
+"""usage: service.py DAY PROCESS DIRECTORS START_MS [swapped]
 
 One process of tests/system/bad_day.py. Its handlers notice no cancellation. It prints "ran TRY MARKED" for each run of a
 handler, and reads from the file DAY.began when the day began.
@@ -105,4 +105,6 @@ else:
     for idx in range(PROCESS.idle_methods):
         service.method(f"Job.idle.{DAY.to_ms + idx}")(unary)
     service.batch(f"Job.{PROCESS.service}.batch", max_size=DAY.batch, max_wait=0.005)(batch)
+if start_ms := float(sys.argv[4]):
+    time.sleep(max(0, began() + start_ms / 1000 - time.monotonic()))
 service.run()
