@@ -195,8 +195,8 @@ def a_clean_link_is_filled(world):
     for row in search(world, "0", "-p 32,1000,20000 --confirm 4 --width 2"):
         wire = row["lower_bound"]["wire"]
         share = max(wire[way]["link_pct"] for way in ("tx", "rx"))
-        # A burst may overflow the link's queue before the link is full.
-        check(50 <= share <= 102 and (row["goal"] == "NDR" or (share >= 90 and row["limit"] == "link")), row)
+        check(90 <= share <= 100 and (row["goal"] == "NDR" or row["limit"] == "link"), row)
+        check(0 < row["lower_bound"]["payload_gbit_per_s"] < MBIT / 1000 and row["lower_bound"]["frames_per_call"] > 0, row)
 
 
 @long_case

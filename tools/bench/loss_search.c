@@ -24,15 +24,14 @@ bool loss_passes(const struct loss_load *l, double ratio) {
   return !l->overloaded && is_within(l, ratio);
 }
 
-/* A pause can overload a short trial, and vanish in one of full length. A loss would not vanish. */
-static bool is_doubtful(const struct loss_search *s, const struct loss_load *l, double ratio) {
-  return l->overloaded && l->trial_s < s->final_s && is_within(l, ratio);
-}
-
+/* A pause or one stray loss can fail a short trial. So a trial of full length decides: one at the
+ * same load, or one at a higher load that has passed. */
 static bool has_failed(const struct loss_search *s, const struct loss_load *l, double ratio) {
-  for (uint32_t i = 0; i < s->count && is_doubtful(s, l, ratio); i++) {
-    if (s->loads[i].per_s == l->per_s && s->loads[i].trial_s == s->final_s)
-      return false; /* that trial decides */
+  for (const struct loss_load *full = s->loads;
+       l->trial_s < s->final_s && full < s->loads + s->count; full++) {
+    if (full->trial_s == s->final_s &&
+        (full->per_s == l->per_s || (full->per_s > l->per_s && loss_passes(full, ratio))))
+      return false;
   }
   return !loss_passes(l, ratio);
 }
@@ -96,7 +95,7 @@ static double next_load(const struct loss_search *s, struct loss_goal *g) {
     return lower < LOSS_MOST_PER_S ? fmin(EXPANSION * lower, LOSS_MOST_PER_S) : 0;
   if (lower < g->upper->per_s * (1 - s->width))
     return sqrt(lower * g->upper->per_s);
-  return g->phase == FINAL && is_doubtful(s, g->upper, g->ratio) ? g->upper->per_s : 0;
+  return g->phase == FINAL && g->upper->trial_s < s->final_s ? g->upper->per_s : 0;
 }
 
 bool loss_search_next(const struct loss_search *s, struct loss_goal *g, struct loss_load *trial) {

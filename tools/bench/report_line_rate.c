@@ -77,6 +77,14 @@ const char *line_setup(const struct line_rate *l, uint32_t nth, char out[LINE_TE
   }
 }
 
+static double payload_gbit_per_s(const struct line_trial *t) {
+  return 8 * (double)t->payload_bytes * (double)t->calls / t->seconds / 1e9;
+}
+
+static double frames_per_call(const struct bench_options *o, const struct line_trial *t) {
+  return traffic_peak(o, &t->traffic, t->seconds).frames_per_s * t->seconds / (double)t->calls;
+}
+
 static void write_figures(const struct line_rate *l, const struct line_trial *t, FILE *out) {
   const struct bench_rates r = traffic_peak(l->o, &t->traffic, t->seconds);
   fprintf(out, " %9.0f %8.4f %9.0f", t->offered_per_s, r.bits_per_s / 1e9, r.frames_per_s);
@@ -84,7 +92,8 @@ static void write_figures(const struct line_rate *l, const struct line_trial *t,
     fprintf(out, " %6s", "-");
   else
     fprintf(out, " %6.1f", r.link_pct);
-  fprintf(out, " %8.3g %9.1f %9.1f", r.loss_pct, t->p50_us, t->p99_us);
+  fprintf(out, " %8.3g %9.1f %9.1f %14.4f %11.2f", r.loss_pct, t->p50_us, t->p99_us,
+          payload_gbit_per_s(t), frames_per_call(l->o, t));
 }
 
 static void write_row(const struct line_rate *l, const struct line_row *row, FILE *out) {
@@ -98,7 +107,7 @@ static void write_row(const struct line_rate *l, const struct line_row *row, FIL
   if (row->lower.offered_per_s > 0)
     write_figures(l, &row->lower, out);
   else
-    fprintf(out, " %-64s", none);
+    fprintf(out, " %-91s", none);
   fprintf(out, "  %s\n", row->limit.side);
   for (int i = LINE_SHARES; i-- > 0;) {
     if (row->below[i].offered_per_s == 0)
@@ -117,8 +126,9 @@ void line_write_table(const struct line_rate *l, FILE *out) {
   const char *label;
   for (uint32_t i = 0; (label = line_setup(l, i, text)) != NULL; i++)
     fprintf(out, "%-7s %s\n", label, text);
-  fprintf(out, "\n%9s  %-12s %9s %8s %9s %6s %8s %9s %9s  %s\n", "payload B", "rate", "RPC/s",
-          "Gbit/s", "frames/s", "link %", "loss %", "p50 us", "p99 us", "limit");
+  fprintf(out, "\n%9s  %-12s %9s %8s %9s %6s %8s %9s %9s %14s %11s  %s\n", "payload B", "rate",
+          "RPC/s", "Gbit/s", "frames/s", "link %", "loss %", "p50 us", "p99 us", "payload Gbit/s",
+          "frames/call", "limit");
   for (uint32_t i = 0; i < l->row_count; i++)
     write_row(l, &l->rows[i], out);
   fprintf(out, "\n");
@@ -145,6 +155,8 @@ static yyjson_mut_val *trial_json(yyjson_mut_doc *doc, const struct bench_option
   yyjson_mut_obj_add_uint(doc, v, "calls", t->calls);
   yyjson_mut_obj_add_uint(doc, v, "errors", t->errors);
   yyjson_mut_obj_add_str(doc, v, "fault", line_fault_names[t->fault]);
+  json_add_figure(doc, v, "payload_gbit_per_s", payload_gbit_per_s(t));
+  json_add_figure(doc, v, "frames_per_call", frames_per_call(o, t));
   json_add_figure(doc, v, "p50_us", t->p50_us);
   json_add_figure(doc, v, "p99_us", t->p99_us);
   json_add_figure(doc, v, "p999_us", t->p999_us);

@@ -35,18 +35,29 @@ double traffic_link_bits_per_s(const struct bench_options *o, const struct bench
   return near > 0 && far > 0 ? fmin(near, far) : fmax(near, far);
 }
 
+static double counted_bits_per_s(const struct bench_options *o, const struct bench_way *w,
+                                 double seconds) {
+  const double overhead = ETHERNET_BYTES + (o->link.has_vlan ? VLAN_BYTES : 0) +
+                          (o->target.family == 6 ? UDP6_BYTES : UDP4_BYTES);
+  return ratio(8 * ((double)w->udp_bytes + overhead * (double)w->frames), seconds);
+}
+
+/* What the client has sent may be lost, or still wait in front of the link when the time ends. A
+ * shaper's burst can likewise arrive a little faster than its rate. */
 struct bench_rates traffic_rates(const struct bench_options *o, const struct bench_traffic *t,
                                  double seconds, enum bench_direction d) {
   const struct bench_way *w = &t->way[d];
-  const double link = traffic_link_bits_per_s(o, t);
-  const double overhead = ETHERNET_BYTES + (o->link.has_vlan ? VLAN_BYTES : 0) +
-                          (o->target.family == 6 ? UDP6_BYTES : UDP4_BYTES);
-  const double bits_per_s =
-      ratio(8 * ((double)w->udp_bytes + overhead * (double)w->frames), seconds);
-  return (struct bench_rates){ .frames_per_s = ratio((double)w->frames, seconds),
-                               .bits_per_s = bits_per_s,
-                               .link_pct = link > 0 ? 100 * bits_per_s / link : (double)NAN,
-                               .loss_pct = 100 * ratio((double)w->lost, (double)w->packets) };
+  const double link = traffic_link_bits_per_s(o, t),
+               loss = ratio((double)w->lost, (double)w->packets);
+  const double bits_per_s = counted_bits_per_s(o, w, seconds);
+  double arrived = d == BENCH_TX ? fmax(0, 1 - loss) : 1;
+  if (link > 0 && !traffic_exceeds_link(o, t, seconds))
+    arrived = fmin(arrived, link / fmax(bits_per_s, link));
+  return (struct bench_rates){ .frames_per_s = ratio(arrived * (double)w->frames, seconds),
+                               .bits_per_s = arrived * bits_per_s,
+                               .link_pct = link > 0 ? fmin(100, 100 * arrived * bits_per_s / link)
+                                                    : (double)NAN,
+                               .loss_pct = 100 * loss };
 }
 
 struct bench_rates traffic_peak(const struct bench_options *o, const struct bench_traffic *t,
@@ -61,8 +72,9 @@ struct bench_rates traffic_peak(const struct bench_options *o, const struct benc
 
 bool traffic_exceeds_link(const struct bench_options *o, const struct bench_traffic *t,
                           double seconds) {
-  return traffic_rates(o, t, seconds, BENCH_RX).link_pct >
-         120; /* a shaper may not count overhead */
+  const double link = traffic_link_bits_per_s(o, t);
+  /* A shaper may not count overhead. */
+  return link > 0 && counted_bits_per_s(o, &t->way[BENCH_RX], seconds) > 1.2 * link;
 }
 
 /* ---- the node's lcores ---- */
@@ -178,6 +190,8 @@ static void print_rows(const struct bench_options *o, const struct bench_traffic
       printf(", %" PRIu64 " of %" PRIu64 " packets lost", t->way[d].lost, t->way[d].packets);
     printf("\n");
   }
+  if (traffic_exceeds_link(o, t, seconds))
+    printf("%-22s %s\n", "link", "more has arrived than its speed allows: check --link-speed");
   if (t->lcore_count > 0) {
     printf("%-22s", "node's lcores, % busy");
     for (uint32_t i = 0; i < t->lcore_count; i++)

@@ -44,10 +44,11 @@ struct bench_traffic {
   } lcores[BENCH_LCORES_MAX];
 };
 
+/* Of the frames that have arrived. */
 struct bench_rates {
   double frames_per_s;
   double bits_per_s; /* with all of Ethernet's overhead */
-  double link_pct;   /* NAN: the link's speed is not known */
+  double link_pct;   /* at most 100; NAN: the link's speed is not known */
   double loss_pct;
 };
 

@@ -20,7 +20,8 @@ static struct model {
 static struct loss_search search;
 static struct rn_rng rng;
 static uint32_t confirmations;
-static double disturbed_per_s; /* short trials at this load fall behind */
+static double disturbed_per_s;       /* short trials at this load fall behind */
+static uint32_t trials, stray_trial; /* this one loses a packet, if it is short */
 
 static double find(double ratio, double lowest_per_s) {
   struct loss_goal goal = { .ratio = ratio, .lowest_per_s = lowest_per_s, .confirms = ratio < 1 };
@@ -29,6 +30,7 @@ static double find(double ratio, double lowest_per_s) {
     t.overloaded = t.per_s > model.most_per_s || (t.per_s == disturbed_per_s && t.trial_s < 60);
     t.lost[model.lossy] = (uint64_t)ceil(fmax(0, t.per_s - model.clean_per_s) * t.trial_s);
     t.lost[model.lossy] += t.trial_s == 60 && t.per_s > model.steady_per_s;
+    t.lost[model.lossy] += ++trials == stray_trial && t.trial_s < search.final_s;
     for (uint64_t i = 0; model.noise > 0 && i < t.packets[0]; i++)
       t.lost[model.lossy] += (double)rn_rng_next(&rng) * 0x1p-64 < model.noise;
     confirmations += t.trial_s == search.final_s;
@@ -42,7 +44,7 @@ static double find(double ratio, double lowest_per_s) {
 /* Both results must be within the width below the true values. */
 static void expect(struct model m, double final_s, double ndr, double pdr) {
   model = m;
-  confirmations = 0;
+  confirmations = trials = 0;
   search =
       (struct loss_search){ .first_per_s = 1000, .short_s = 1, .final_s = final_s, .width = 0.005 };
   const double lowest_per_s = fmax(1, find(1, 1) / 20);
@@ -74,6 +76,14 @@ TEST(a_pause_in_a_short_trial_does_not_cap_the_result) {
   disturbed_per_s = 0;
 }
 
+TEST(one_packet_lost_in_any_short_trial_does_not_cap_ndr) {
+  for (stray_trial = 1; stray_trial < 40; stray_trial++) {
+    expect((struct model){ 1e6, 1e9, 1e9, 0, BENCH_TX }, 60, 1e6, 1e6);
+    expect((struct model){ 2e6, 1e6, 1e9, 0, BENCH_RX }, 60, 1e6, 1e6 / 0.995);
+  }
+  stray_trial = 0;
+}
+
 TEST(a_slow_noisy_link_has_a_pdr_and_no_ndr) {
   for (uint64_t seed = 1; seed <= 100; seed++) {
     rn_rng_init(&rng, seed);
@@ -100,6 +110,18 @@ TEST(full_frames_at_line_rate_fill_the_slower_link) {
   o.link.has_vlan = true;
   t.way[BENCH_RX] = (struct bench_way){ .frames = 810636, .udp_bytes = UINT64_C(1452) * 810636 };
   assert_true(fabs(traffic_peak(&o, &t, 1).link_pct - 100) < 0.001);
+}
+
+TEST(only_what_can_have_arrived_counts) {
+  const struct bench_options o = { .target.family = 4, .link_speed = 10e9 };
+  struct bench_traffic t = { .way[BENCH_TX] = { 860000, UINT64_C(1472) * 860000, 1000, 0 } };
+  assert_in_range(traffic_peak(&o, &t, 1).frames_per_s, 812743, 812744);
+  assert_true(traffic_peak(&o, &t, 1).link_pct <= 100);
+  t.way[BENCH_TX].lost = 500;
+  assert_in_range(traffic_peak(&o, &t, 1).frames_per_s, 429999, 430000);
+  t.way[BENCH_RX] = (struct bench_way){ .udp_bytes = 2500000000 }; /* the speed is wrong */
+  assert_true(traffic_peak(&o, &t, 1).bits_per_s == 20e9 &&
+              traffic_peak(&o, &t, 1).link_pct == 100);
 }
 
 TEST(a_trial_without_loss_fails_if_calls_wait_or_were_not_sent) {
