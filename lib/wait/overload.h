@@ -28,7 +28,8 @@ enum rn_prospect {
   RN_FITS_EASILY, /* a quick job would end within the first half of its time */
   RN_FITS_LONG,
 };
-/* What a call has time for if it begins now. If callers abandon a queue that has timed no job, as in an outage, one may take half of their time. */
+/* What a call has time for if it begins now. If callers abandon a queue that has timed no job, as
+ * in an outage, one may take half of their time. */
 enum rn_prospect rn_overload_prospect(const struct rn_overload *o, const struct rn_queue_entry *w,
                                       uint64_t now_ns);
 

@@ -12,7 +12,6 @@ import itertools
 import json
 import os
 import signal
-import struct
 import subprocess
 import sys
 import time

@@ -3,7 +3,8 @@
  *
  * The upper bound is the lowest load that has failed. The lower bound is the highest load below it
  * that has passed. Short trials bring them together, and longer ones repeat that. All goals share
- * their trials. A loss in a trial of full length is never taken for a disturbance, unlike in search.h.
+ * their trials. A loss in a trial of full length is never taken for a disturbance, unlike in
+ * search.h.
  *
  * No clock and no I/O: the caller runs the trials. Plain structs; one thread uses them. */
 #pragma once

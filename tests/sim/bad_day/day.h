@@ -55,7 +55,8 @@ enum day_trouble {
   TROUBLE_VANISHES,
   TROUBLE_SURGE,   /* of the first flow */
   TROUBLE_RESTART, /* of a worker, or with SCOPE_SERVICE of the first director */
-  /* The workers get, one by one, a version whose plain and marked methods have swapped their marks, and that has METHOD_NEW.
+  /* The workers get, one by one, a version whose plain and marked methods have swapped their marks,
+   * and that has METHOD_NEW.
    * The last one's machine vanishes before its turn. Or only the first gets it, as a canary. */
   TROUBLE_ROLLOUT,
   TROUBLE_COUNT

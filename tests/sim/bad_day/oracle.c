@@ -56,7 +56,9 @@ static bool has_learnt(const struct queue *q) {
   return q->failures >= LEARN_CALLS || q->now_ms >= DAY_TROUBLE_MS + LEARN_MS;
 }
 
-/* A node that restarts first finishes its jobs, and waits for a subscription until its limit. The only director meanwhile takes the calls whose named deadline is before that. No server knows how long the others would take. */
+/* A node that restarts first finishes its jobs, and waits for a subscription until its limit. The
+ * only director meanwhile takes the calls whose named deadline is before that. No server knows how
+ * long the others would take. */
 static bool restarts(const struct queue *q, const struct slot *s) {
   const struct day *d = q->day;
   const bool is_away = d->scope == SCOPE_SERVICE ? d->directors == 1 : s->worker == d->workers - 1;
