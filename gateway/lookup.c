@@ -58,6 +58,13 @@ static void choose_schema(struct rn_gw_exchange *x, const struct rn_gw_found *m)
     x->schema = RN_SCHEMA_UNDESCRIBED;
 }
 
+/* Whether the next list is sure to come within the call's patience for it. */
+static bool has_time_for_list(const struct rn_gw_exchange *x) {
+  const uint64_t most_ns =
+      x->names_deadline ? MIN(GOSSIP_NS, (x->deadline_ns - x->since_ns) / 2) : GOSSIP_NS;
+  return rn_gw_now(x->loop) - x->since_ns + RN_GW_LIST_EVERY_NS < most_ns;
+}
+
 void rn_gw_look_up_answer(struct rn_gw_exchange *x, const struct rpcnet_answer *a) {
   const bool no_list_has_it = rn_describe_says_unknown(a->data, a->len) ||
                               a->code == RPCNET_CODE_UNIMPLEMENTED ||
@@ -67,7 +74,8 @@ void rn_gw_look_up_answer(struct rn_gw_exchange *x, const struct rpcnet_answer *
   x->exists = !no_list_has_it;
   if (a->status == RPCNET_ANSWER_UNREACHED)
     rn_gw_failf(x, RN_REASON_GATEWAY_NO_SERVER, 0, "%.*s", (int)a->len, (const char *)a->data);
-  else if (no_list_has_it)
+  else if (no_list_has_it || (x->has_asked && x->loop->catalog.tells &&
+                              !x->loop->catalog.is_partial && !has_time_for_list(x)))
     rn_gw_exchange_wake(x);
   else
     await_service(x);
@@ -75,11 +83,8 @@ void rn_gw_look_up_answer(struct rn_gw_exchange *x, const struct rpcnet_answer *
 
 /* Only the list says whether the method streams. In the end the call counts as unary. */
 static bool awaits_kind(const struct rn_gw_exchange *x) {
-  const uint64_t most_ns =
-      x->names_deadline ? MIN(GOSSIP_NS, (x->deadline_ns - x->since_ns) / 2) : GOSSIP_NS;
   return x->loop->catalog.tells &&
-         (x->form->protocol == RN_HTTP_GRPC || x->request->wants_events) &&
-         rn_gw_now(x->loop) - x->since_ns < most_ns;
+         (x->form->protocol == RN_HTTP_GRPC || x->request->wants_events) && has_time_for_list(x);
 }
 
 /* A list may be old or partial, and has nothing of workers that have left. So it never proves that

@@ -13,7 +13,6 @@
 #include "wire/schema.h"
 
 #define NO_MEMORY    "the gateway has no memory left"
-#define ASK_EVERY_NS RN_NS_PER_S
 #define DOUBT_NS     (RN_NS_PER_S / 2)
 #define SPREAD_NS    (RN_NS_PER_S / 2) /* or all threads of all gateways would ask at once */
 #define OLD_NS       (2 * RN_NS_PER_S)
@@ -269,8 +268,8 @@ void rn_gw_catalog_refresh(struct rn_gw_loop *l) {
   struct rn_gw_catalog *c = &l->catalog;
   if (c->list.upstream != NULL)
     return;
-  if (c->list.asked_ns != 0 && rn_gw_now(l) < c->list.asked_ns + ASK_EVERY_NS)
-    rn_wheel_set(&l->wheel, &c->timer, c->list.asked_ns + ASK_EVERY_NS);
+  if (c->list.asked_ns != 0 && rn_gw_now(l) < c->list.asked_ns + RN_GW_LIST_EVERY_NS)
+    rn_wheel_set(&l->wheel, &c->timer, c->list.asked_ns + RN_GW_LIST_EVERY_NS);
   else
     ask_for_list(l);
 }

@@ -20,8 +20,9 @@
 #include "util/wheel.h"
 #include "wire/versions.h"
 
-#define RN_GW_FRESH_NS UINT64_C(100000000) /* calls share an answer that is this recent */
-#define RN_GW_READY_MS 3000u
+#define RN_GW_FRESH_NS      UINT64_C(100000000)  /* calls share an answer that is this recent */
+#define RN_GW_LIST_EVERY_NS UINT64_C(1000000000) /* so the next list may take this long */
+#define RN_GW_READY_MS      3000u
 
 struct rn_gw_loop;
 struct rn_gw_method;
