@@ -220,6 +220,7 @@ static void on_admit(struct rn_call *rpc, bool is_whole) {
   const uint64_t deadline_ns = rn_call_deadline(rpc);
   const uint8_t traits = rn_call_traits(rpc);
   e->w.is_silent = deadline_ns == 0 || (traits & RN_TRAIT_UNNAMED) != 0;
+  e->w.waited_ms = e->w.is_silent ? rn_call_waited_ms(rpc) : 0;
   e->w.has_timer = deadline_ns != 0 && deadline_ns == e->w.deadline_ns;
   c->needs_mark = (traits & RN_TRAIT_IF_MARKED) != 0 && !c->is_stream;
   if (lacks_mark(c)) {

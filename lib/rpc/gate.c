@@ -45,6 +45,10 @@ void rn_call_send_back(struct rn_call *c, const struct rn_status *why) {
 
 uint8_t rn_call_traits(const struct rn_call *c) { return call_traits(c); }
 
+uint16_t rn_call_waited_ms(const struct rn_call *c) {
+  return call_has_context(c) ? c->context.waited_ms : 0;
+}
+
 void rn_call_refuse_unmarked(struct rn_call *c) {
   const struct rn_status st =
       rn_reason_status(RN_REASON_APP_UNMARKED, RN_HAS(NOT_RUN) | RN_HAS(UNMARKED));

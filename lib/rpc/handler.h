@@ -219,6 +219,8 @@ void rn_call_send_back(struct rn_call *c, const struct rn_status *why);
 void rn_call_refuse_unmarked(struct rn_call *c);
 /* The bits of enum rn_trait. */
 uint8_t rn_call_traits(const struct rn_call *c);
+/* The field WAITED of its context, or 0. */
+uint16_t rn_call_waited_ms(const struct rn_call *c);
 /* Tells the dispatcher how many calls it may send. False: there is no memory for that.
  * calls 0: it still waits, and others have got places. */
 bool rn_claim_grant(struct rn_call *c, uint32_t calls);

@@ -29,20 +29,21 @@ static void note_abandoned(struct rn_overload *o, uint64_t age_ns, uint64_t now_
 static uint64_t whole_time_ns(const struct rn_queue_entry *w) {
   if (w->deadline_ns == 0)
     return UINT64_MAX;
-  return w->deadline_ns > w->since_ns ? w->deadline_ns - w->since_ns : 0;
+  return rn_overload_age_ns(w, w->deadline_ns > w->since_ns ? w->deadline_ns : w->since_ns);
 }
 
 uint64_t rn_overload_budget_ns(const struct rn_overload *o, const struct rn_queue_entry *w,
                                uint64_t now_ns) {
   const struct rn_abandoned a = w->is_silent ? lately(o, now_ns) : (struct rn_abandoned){ 0 };
-  const bool may_be_impatient = a.most_ns != 0 && now_ns - w->since_ns <= a.most_ns + a.most_ns / 8;
+  const bool may_be_impatient =
+      a.most_ns != 0 && rn_overload_age_ns(w, now_ns) <= a.most_ns + a.most_ns / 8;
   return may_be_impatient && a.least_ns < whole_time_ns(w) ? a.least_ns : whole_time_ns(w);
 }
 
 enum rn_prospect rn_overload_prospect(const struct rn_overload *o, const struct rn_queue_entry *w,
                                       uint64_t now_ns) {
   const uint64_t budget_ns = rn_overload_budget_ns(o, w, now_ns);
-  const uint64_t used_ns = now_ns - w->since_ns + w->rtt_ns;
+  const uint64_t used_ns = rn_overload_age_ns(w, now_ns) + w->rtt_ns;
   /* The spread hides rare long jobs, which may still be much of the work. No order would save
    * one that is longer than the whole budget. */
   const bool is_untimed = o->job_ns == 0 && budget_ns < whole_time_ns(w);
@@ -60,7 +61,7 @@ enum rn_prospect rn_overload_prospect(const struct rn_overload *o, const struct 
 
 bool rn_overload_given_up(struct rn_overload *o, const struct rn_queue_entry *w, uint64_t placed_ns,
                           uint64_t now_ns) {
-  const uint64_t age_ns = now_ns - w->since_ns, ran_ns = now_ns - placed_ns;
+  const uint64_t age_ns = rn_overload_age_ns(w, now_ns), ran_ns = now_ns - placed_ns;
   /* The caller's timer began a little before ours. */
   const bool is_expired = age_ns >= whole_time_ns(w) - whole_time_ns(w) / 8;
   /* A subscription ends like this too, but has spent little of its life in the queue. */

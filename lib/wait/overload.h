@@ -18,6 +18,11 @@ struct rn_overload {
   uint64_t period_ns; /* when this period began */
 };
 
+/* For how long the caller has waited at at_ns, also before the call came. */
+static inline uint64_t rn_overload_age_ns(const struct rn_queue_entry *w, uint64_t at_ns) {
+  return at_ns - w->since_ns + w->waited_ms * UINT64_C(1000000);
+}
+
 /* The whole time that a call has; UINT64_MAX: no limit is known. */
 uint64_t rn_overload_budget_ns(const struct rn_overload *o, const struct rn_queue_entry *w,
                                uint64_t now_ns);

@@ -166,7 +166,8 @@ static void pass_over(struct rn_queue *q, struct rn_queue_entry *w, uint64_t bud
   struct rn_list *after = q->passed.prev;
   rn_turns_sibling(w->same.next)->is_behind = true;
   step_aside(w, PASSED);
-  w->end_ns = w->since_ns + budget_ns;
+  const uint64_t used_ns = rn_overload_age_ns(w, w->since_ns);
+  w->end_ns = w->since_ns + (budget_ns > used_ns ? budget_ns - used_ns : 0);
   for (uint32_t i = 0; after != &q->passed && rn_turns_entry(after)->end_ns > w->end_ns; i++)
     after = i < RN_TURNS_SORTED ? after->prev : &q->passed;
   rn_list_push_front(after, &w->turn);

@@ -29,7 +29,8 @@ struct rn_queue_entry {
   uint32_t client, caller_key;
   bool is_silent; /* the caller has named no deadline, but may have one */
   bool has_timer; /* the caller ends the call at deadline_ns, and should hear before why it waits */
-  uint64_t rtt_ns; /* to its caller */
+  uint16_t waited_ms; /* before it came. That counts towards its age, but gives it no turn */
+  uint64_t rtt_ns;    /* to its caller */
   /* For queue.c. Only `queue` must be NULL at first. */
   struct rn_queue *queue; /* NULL: it does not wait */
   struct rn_list node;

@@ -42,6 +42,9 @@
 
 #define RN_CODE_COUNT 17u
 
+/* A queue remembers an abandoned call for a multiple of its age, so a caller cannot claim any. */
+#define RN_WAITED_MS_MAX 60000U
+
 enum rn_field {
   /* of a context */
   RN_FIELD_TRACE = 1,
@@ -63,6 +66,8 @@ enum rn_field {
   /* The caller has another server to try. It would rather have the call back than have it wait
    * while nobody serves the method. */
   RN_FIELD_STANDBY = 28,
+  /* For how long a call without a named deadline has waited before it was sent to this callee. */
+  RN_FIELD_WAITED = 30,
   RN_FIELD_SCHEMA = 19, /* wire/schema.h; it stays in `fields`, and its bit is RN_HAS_OTHERS */
   /* of a status */
   RN_FIELD_CODE = 9,
@@ -99,7 +104,7 @@ enum rn_trait {
 /* What a director never takes over from its client. */
 #define RN_HAS_ONE_HOP                                                                             \
   (RN_HAS(TIME_LEFT) | RN_HAS(WANTS_LOAD) | RN_HAS(NO_QUEUE) | RN_HAS(CLAIM) | RN_HAS(STANDBY) |   \
-   RN_HAS(TRAITS))
+   RN_HAS(TRAITS) | RN_HAS(WAITED))
 
 /* Encoded fields, without a block's length. */
 struct rn_fields {
@@ -116,6 +121,7 @@ struct rn_context {
   struct rn_addr caller_addr;
   uint32_t caller_key;     /* opaque; 0 is as good as none */
   uint8_t traits;          /* enum rn_trait */
+  uint16_t waited_ms;      /* read as at most RN_WAITED_MS_MAX */
   uint64_t time_left_ns;   /* whole microseconds on the wire; read as at most 2^62 */
   const char *trace_state; /* printable ASCII, no NUL at the end */
   const uint8_t *hash_key;

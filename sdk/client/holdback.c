@@ -84,6 +84,15 @@ void rn_holdback_add(struct rn_job *job, bool first, struct rn_bin_str refusal) 
     rn_list_push_back(&h->jobs, &job->node);
 }
 
+void rn_holdback_release(struct rpcnet_client *cl) {
+  for (const struct rn_list *n = cl->held_back.next; n != &cl->held_back; n = n->next) {
+    const struct holdback *h = RN_LIST_ENTRY(n, struct holdback, node);
+    while (!rn_list_empty(&h->jobs))
+      rn_job_queue(RN_LIST_ENTRY(h->jobs.next, struct rn_job, node), false);
+  }
+  rn_holdback_free(cl);
+}
+
 void rn_holdback_free(struct rpcnet_client *cl) {
   for (struct rn_list *n = cl->held_back.next, *next; n != &cl->held_back; n = next) {
     next = n->next;

@@ -12,5 +12,8 @@
  * before, and keeps its turn. refusal: the server's text, which is copied. */
 void rn_holdback_add(struct rn_job *job, bool first, struct rn_bin_str refusal);
 
-/* After all jobs have ended. */
+/* Queues all jobs at once, for a server that has refused none of them yet. */
+void rn_holdback_release(struct rpcnet_client *cl);
+
+/* While no job is held back. */
 void rn_holdback_free(struct rpcnet_client *cl);

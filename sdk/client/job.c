@@ -12,8 +12,9 @@
 #include "sys/clock.h"
 #include "wire/rpc.h"
 
-#define OVERDUE_MS 1000u /* a later timeout names the program */
-#define TEXT_BYTES (RN_CLIENT_ERROR_BYTES + 256)
+#define OVERDUE_MS   1000u                /* a later timeout names the program */
+#define TOLD_WAIT_NS (100 * RN_NS_PER_MS) /* a server hears of a longer wait in the client */
+#define TEXT_BYTES   (RN_CLIENT_ERROR_BYTES + 256)
 
 static inline void set_state(struct rn_job *job, enum rn_job_state state) {
   struct rpcnet_client *cl = job->cl;
@@ -76,10 +77,9 @@ static void begin(struct rn_job *job) {
   cl->dial.early |= job->early;
   cl->active++;
   rn_list_push_back(&cl->crowd.jobs, &job->active);
-  if (job->choice != NULL) {
+  job->begun_ns = rn_library_now(cl);
+  if (job->choice != NULL)
     job->choice->streaming = job->ops->is_stream;
-    job->choice->since_ns = rn_library_now(cl);
-  }
   set_state(job, RN_JOB_WAITS);
   rn_job_queue(job, false);
   if (job->until_ns != 0)
@@ -171,10 +171,15 @@ void rn_job_context(struct rn_job *job, const struct rn_quic_conn *conn, struct 
     out->has |= RN_HAS(ATTEMPTS);
     out->attempts = job->retry.attempts;
   }
-  if (job->until_ns == 0)
-    return;
   /* This is the start of the turn, which may be before the job's. */
   const uint64_t now_ns = rn_library_now(job->cl);
+  if (now_ns > job->begun_ns + TOLD_WAIT_NS && !job->is_named) {
+    const uint64_t waited_ms = (now_ns - job->begun_ns) / RN_NS_PER_MS;
+    out->has |= RN_HAS(WAITED);
+    out->waited_ms = waited_ms < RN_WAITED_MS_MAX ? (uint16_t)waited_ms : RN_WAITED_MS_MAX;
+  }
+  if (job->until_ns == 0)
+    return;
   const uint64_t left_ns = job->until_ns > now_ns ? job->until_ns - now_ns : 0;
   out->has |= RN_HAS(TIME_LEFT);
   out->time_left_ns = left_ns < job->span_ns ? left_ns : job->span_ns;

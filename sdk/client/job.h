@@ -44,6 +44,7 @@ struct rn_job {
   struct rn_choice *choice;   /* which worker; NULL: the client's server */
   struct rn_terms *terms;     /* client/terms.h; may be NULL */
   uint64_t until_ns, span_ns; /* its deadline and its whole time; 0: no limit */
+  uint64_t begun_ns;
   struct rn_timer timer;
   struct rn_peer *peer; /* NULL: it has none now */
 
@@ -68,6 +69,7 @@ struct rn_job {
   bool knows_marks; /* the server of the present attempt does */
   bool may_inquire; /* an older server has kept the present attempt from RN_TRAIT_IF_MARKED */
   bool holds_peer;  /* it counts in rn_peer.barred */
+  bool is_unsorted; /* only while turn.c sorts the queue */
   bool is_barred;   /* marking.h: its timer starts an inquiry */
 };
 

@@ -122,6 +122,7 @@ struct rpcnet_client {
   struct rn_budget budget;
   struct rn_list sent;      /* jobs on any connection */
   struct rn_list held_back; /* the queues of holdback.c */
+  uint32_t ordered_serial;  /* of the last connection for which the queue was sorted */
   struct rn_list inquiries; /* the questions of inquiry.c */
   uint32_t active;          /* calls and streams that count for the option `calls` */
   struct rn_crowd crowd;    /* these */

@@ -15,6 +15,7 @@
 
 #include "client/calls.h"
 #include "client/cluster/cluster.h"
+#include "client/holdback.h"
 #include "client/socket/udp.h"
 #include "quic/liveness.h"
 #include "sys/event.h"
@@ -121,6 +122,24 @@ static void limit_patience(struct rpcnet_client *cl) {
                  rn_wheel_now(wheel) + cl->options.connect_ms * (NS_PER_S / 1000));
 }
 
+/* A new connection gets all jobs that have waited for it, the oldest first: its server takes them
+ * in that order, and their callers give up in that order. Refusals have mixed them up. */
+static __attribute__((noinline)) void restore_order(struct rpcnet_client *cl) {
+  struct rn_list *queued = &cl->server.queued;
+  cl->ordered_serial = cl->server.dialler.serial;
+  rn_holdback_release(cl);
+  for (const struct rn_list *n = queued->next; n != queued; n = n->next)
+    RN_LIST_ENTRY(n, struct rn_job, node)->is_unsorted = true;
+  for (const struct rn_list *n = cl->crowd.jobs.next; n != &cl->crowd.jobs; n = n->next) {
+    struct rn_job *job = RN_LIST_ENTRY(n, struct rn_job, active);
+    if (!job->is_unsorted)
+      continue;
+    job->is_unsorted = false;
+    rn_list_remove(&job->node);
+    rn_list_push_back(queued, &job->node);
+  }
+}
+
 /* Puts new calls and streams on their connections. Returns whether there was something to do. */
 static bool take_jobs(struct rpcnet_client *cl) {
   bool busy = rn_calls_take(cl);
@@ -130,6 +149,8 @@ static bool take_jobs(struct rpcnet_client *cl) {
     return busy;
   if (rn_directors_is_due(&cl->directors)) /* take the spare, before a new connection is dialled */
     busy |= step_directors(cl);
+  if (cl->ordered_serial != cl->server.dialler.serial)
+    restore_order(cl);
   if (cl->cluster != NULL)
     busy |= rn_cluster_client_send(cl->cluster);
   busy |= rn_peer_send(&cl->server);

@@ -168,6 +168,7 @@ static void call_init(struct fwd_call *k, struct rn_forward *f, struct rn_forwar
   k->reading = (struct fwd_reading){ 0 };
   k->begun_ns = k->asked_ns = k->moved_ns = forward_now(f);
   k->caller_key = a->context.caller_key;
+  k->waited_ms = a->context.waited_ms;
   k->item_bytes = k->chunks = 0;
   k->retry = (struct rn_retry){ .attempts = a->context.attempts };
   k->events = k->tried_count = k->try_count = k->reset_code = k->watched = k->name_bytes = 0;

@@ -192,6 +192,7 @@ struct fwd_call {
   uint32_t holder;                      /* index of the client's connection, in all shares */
   uint32_t caller_key;                  /* of the client's context */
   uint32_t chunks;                      /* buffers that the call holds */
+  uint16_t waited_ms;                   /* of the client's context */
   struct rn_retry retry;
   uint8_t request, response, place, replay; /* enum fwd_request, and so on */
   uint8_t marking;                          /* enum fwd_marking */

@@ -32,6 +32,7 @@ static void fill_job(struct fwd_call *k, const struct fwd_first *first) {
            .deadline_ns = has_end ? end_ns : 0,
            .client = k->holder,
            .caller_key = k->caller_key,
+           .waited_ms = k->waited_ms,
            .rtt_ns = rn_quic_conn_rtt_ns(rn_quic_stream_conn(k->client)),
            .is_silent = !has_deadline || (k->traits & RN_TRAIT_UNNAMED) != 0,
            .has_timer = has_deadline && end_ns == k->expires_ns },

@@ -52,7 +52,7 @@ static void on_start(void *ctx, struct rn_dispatch_job *waits,
 static void starve(struct rn_cluster_client *c, const struct rn_dispatch_job *waits) {
   c->streams_in_line -= job_of(waits)->ops->is_stream;
   if (waits->is_pinned && waits->line_id != 0)
-    rn_place_starved(c, job_of(waits)->choice);
+    rn_place_starved(c, job_of(waits));
 }
 
 static void on_refuse(void *ctx, struct rn_dispatch_job *waits, enum rn_verdict why) {
@@ -125,7 +125,7 @@ static struct rn_again *enrol(struct rn_job *job) {
   choice->again = malloc(sizeof(*choice->again));
   if (choice->again != NULL)
     *choice->again = (struct rn_again){
-      .waits = { .w = { .since_ns = choice->since_ns,
+      .waits = { .w = { .since_ns = job->begun_ns,
                         .deadline_ns = job->until_ns,
                         .caller_key = rn_terms_caller_key(job->terms),
                         .is_silent = !job->is_named },

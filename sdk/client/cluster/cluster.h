@@ -119,7 +119,6 @@ struct rn_choice {
   bool own_error;               /* the worker has answered with an error that is no failure */
   bool timed_out;               /* the worker has answered that the call's time is over */
   bool dialled;                 /* it has had to wait for a connection to its worker */
-  uint64_t since_ns;            /* when the job began */
   struct rn_again *again;       /* NULL: it was not refused, and has met no line */
   struct rn_pool_of_tags *pool; /* that has given the ticket; NULL: there is no ticket */
   struct rn_bal_ticket ticket;
@@ -224,7 +223,7 @@ void rn_place_await(struct rn_cluster_client *c, const struct rn_tags *tags);
 const struct rn_worker *rn_place_other(struct rn_cluster_client *c, const struct rn_job *job,
                                        uint64_t except_key);
 /* rn_bal_starved, for a job without a worker. */
-void rn_place_starved(struct rn_cluster_client *c, struct rn_choice *choice);
+void rn_place_starved(struct rn_cluster_client *c, const struct rn_job *job);
 /* The job waits for the connection to this worker. */
 void rn_place_bind(struct rn_job *job, struct rn_worker *w);
 /* Tells the balancer what the worker of the choice's ticket has answered. */

@@ -289,9 +289,10 @@ int rn_place_pick(struct rn_cluster_client *c, struct rn_choice *choice,
   return pick_in(c, p, choice, tried, filter);
 }
 
-void rn_place_starved(struct rn_cluster_client *c, struct rn_choice *choice) {
+void rn_place_starved(struct rn_cluster_client *c, const struct rn_job *job) {
+  struct rn_choice *choice = job->choice;
   if (rn_place_pick(c, choice, NULL, NULL) == RN_OK)
-    rn_bal_starved(choice->pool->bal, &choice->ticket, choice->since_ns, rn_cluster_client_now(c));
+    rn_bal_starved(choice->pool->bal, &choice->ticket, job->begun_ns, rn_cluster_client_now(c));
   choice->pool = NULL;
 }
 

@@ -47,7 +47,7 @@ struct server {
   _Atomic uint8_t code, refusal;
   const char *_Atomic excuse;
   const struct rn_status *_Atomic setback;
-  _Atomic uint32_t setbacks, attempts;
+  _Atomic uint32_t setbacks, attempts, waited_ms;
   _Atomic uint32_t tickets, claim_count;
   struct rn_call *claims[CLAIMS];
   _Atomic uint16_t shift, shunned, client_port;
@@ -67,6 +67,7 @@ static bool has_setback(struct rn_call *c) {
   struct rn_context x;
   rn_call_context(c, &x);
   s->attempts = x.attempts;
+  s->waited_ms = x.waited_ms;
   if (s->setbacks == 0 || x.caller_key == SERVER_SPARED_KEY)
     return false;
   const struct rn_status *st = s->setback;
@@ -90,6 +91,7 @@ void server_set_back(struct server *s, const struct rn_status *st, uint32_t time
 }
 
 uint32_t server_attempts(const struct server *s) { return s->attempts; }
+uint32_t server_waited_ms(const struct server *s) { return s->waited_ms; }
 
 static bool is_excused(struct rn_call *c) {
   const char *text = server_of(c)->excuse;

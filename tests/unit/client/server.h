@@ -68,7 +68,8 @@ void server_excuse(struct server *s, const char *text);
 void server_set_back(struct server *s, const struct rn_status *st, uint32_t times);
 extern const struct rn_status server_breaks_off; /* resets them as an idempotent route does */
 #define SERVER_SPARED_KEY 7u
-uint32_t server_attempts(const struct server *s); /* in the context of the last of those calls */
+uint32_t server_attempts(const struct server *s);  /* in the context of the last of those calls */
+uint32_t server_waited_ms(const struct server *s); /* the same */
 /* `job` is as `count`, and the stream `upload` as `sink`. But each call uses up a ticket, and is
  * turned back if there is none. This adds tickets; there are none at first. */
 void server_tickets(struct server *s, uint32_t count);

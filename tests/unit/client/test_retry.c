@@ -78,6 +78,21 @@ TEST_WITH(a_held_request_ends_at_its_deadline_and_names_the_limit, start, stop) 
   expect(run(f, true, 1, 1000), RPCNET_ANSWER_TIMEOUT, 0, "no room for the call within 1000 ms");
 }
 
+TEST_WITH(a_call_without_a_named_deadline_says_how_long_it_has_waited, start, stop) {
+  struct fix *f = *state;
+  for (uint32_t i = 0; i < 4; i++) {
+    const bool is_stream = i % 2 != 0, is_named = i >= 2;
+    const uint64_t begun_ms = now_ms();
+    server_set_back(f->server, &no_room, 8);
+    expect(run(f, is_stream, 1, is_named ? WAIT_MS : 0),
+           is_stream ? RPCNET_ANSWER_END : RPCNET_ANSWER_OK, 1, "");
+    const uint64_t took_ms = now_ms() - begun_ms;
+    assert_true(took_ms > 200);
+    assert_in_range(server_waited_ms(f->server), is_named ? 0 : took_ms / 2,
+                    is_named ? 0 : took_ms + 1);
+  }
+}
+
 static void count_results(void *count, const struct rpcnet_answer *a) {
   *(uint32_t *)count += a->status == RPCNET_ANSWER_OK;
 }
@@ -213,4 +228,35 @@ TEST_WITH(a_broken_stream_names_the_cause, start, stop) {
   server_refuse(f->server, SERVER_HANGS);
   plan(f, 500, restart_server);
   expect(run(f, true, 1, WAIT_MS), RPCNET_ANSWER_LOST, 1, "stateless reset");
+}
+
+static uint8_t order[40];
+static uint32_t ordered;
+
+static void note_order(const uint8_t *params, size_t len) {
+  assert_true(len == 1 && ordered < sizeof(order));
+  order[ordered++] = params[0];
+}
+
+TEST_WITH(a_restarted_server_gets_the_held_calls_of_all_callers_oldest_first, start, stop) {
+  struct fix *f = *state;
+  const uint16_t port = server_port(f->server);
+  static uint32_t results;
+  uint64_t id = 0;
+  server_set_back(f->server, &no_room, UINT32_MAX);
+  for (uint8_t i = 0; i < sizeof(order); i++) {
+    const struct rpcnet_call_options o = { RPCNET_SIZE(o), .caller_key = 10U + i % 8 };
+    id = rpcnet_client_start_with(f->cl, "count", &i, 1, &o, count_results, &results);
+    assert_int_equal(rpcnet_client_wait(f->cl, id, 37), RPCNET_AGAIN);
+  }
+  server_drain(f->server);
+  assert_int_equal(rpcnet_client_wait(f->cl, id, 2000), RPCNET_AGAIN);
+  server_stop(f->server);
+  f->server =
+      server_start(&(struct server_options){ .own = f->pki, .port = port, .ran = note_order });
+  for (; id > 0; id--)
+    rpcnet_client_wait(f->cl, id, WAIT_MS);
+  assert_int_equal(results, sizeof(order));
+  for (uint32_t i = 0; i < sizeof(order); i++)
+    assert_int_equal(order[i], i);
 }

@@ -266,6 +266,21 @@ TEST(while_callers_hang_up_a_new_call_goes_before_a_stale_one) {
   are_served_as("14");
 }
 
+/* As after a director's restart. Callers hang up after 30 s. */
+TEST(a_wait_in_the_client_counts_as_age_but_gives_no_turn) {
+  begin(100);
+  silent_ones_come("abc");
+  waiters[0].waited_ms = 29900;
+  waiters[2].waited_ms = 10000;
+  pass(100 * MS);
+  rn_queue_leave(&waiters[0]);
+  assert_true(
+      rn_overload_given_up(&times, &waiters[0], rn_wheel_now(&wheel), rn_wheel_now(&wheel)));
+  silent_ones_come("de");
+  waiters[3].waited_ms = 29900;
+  are_served_as("1243");
+}
+
 TEST(a_caller_with_a_timer_hears_before_its_deadline_that_it_has_only_waited) {
   begin(100);
   come("ab", 0, 1000 * MS);

@@ -250,3 +250,12 @@ TEST(the_page_is_right_about_blocks_and_codes) {
                    RPCNET_CODE_UNAVAILABLE);
   assert_int_equal(rn_code_of_text("Request timeout", 7), RPCNET_CODE_UNKNOWN);
 }
+
+TEST(a_wait_is_read_as_at_most_a_minute) {
+  struct rn_context x;
+  uint8_t out[8];
+  assert_int_equal(context_of(BYTES(5, RN_FIELD_WAITED, 3, 0, 0, 1), &x), RN_OK);
+  assert_int_equal(x.waited_ms, 60000);
+  assert_int_equal(rn_context_put(&x, out, sizeof(out)), 5);
+  assert_memory_equal(out, "\x04\x1e\x02\x60\xea", 5);
+}
