@@ -14,6 +14,7 @@
 #include "control/shared/file_put.h"
 #include "control/supervisor/http_listen.h"
 #include "control/supervisor/parent.h"
+#include "control/supervisor/predecessor.h"
 #include "sys/log.h"
 #include "sys/udp.h"
 #include "util/err.h"
@@ -165,7 +166,9 @@ static int choose_addresses(const struct rn_dev *d, struct addresses *out) {
   for (struct rn_addr *a = out->of; a < out->of + out->count; a++) {
     char text[RN_ADDR_TEXT_BYTES];
     a->port = d->listen.port;
-    const int err = bind_error(a);
+    int err = bind_error(a);
+    for (uint32_t pauses = 0; err == EADDRINUSE && rn_await_predecessor(&pauses);)
+      err = bind_error(a);
     if (err != 0) {
       rn_error("cannot serve at %s: %s; --listen chooses the address and the port",
                rn_addr_text(a, text), strerror(err));
@@ -265,7 +268,9 @@ static int write_config(struct rn_dev *d, const struct addresses *at) {
 int rn_dev_prepare(struct rn_dev *d, struct rn_parent *p) {
   struct addresses at;
   char why[WHY_BYTES];
-  if (rn_dev_runs(d->listen.port)) {
+  for (uint32_t pauses = 0; rn_dev_runs(d->listen.port);) {
+    if (rn_await_predecessor(&pauses))
+      continue;
     rn_error("your node on port %u runs already; --listen PORT starts a new node", d->listen.port);
     return RN_ERR_EXIST;
   }

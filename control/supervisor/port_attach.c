@@ -8,6 +8,7 @@
 #include "control/host/check.h"
 #include "control/host/cores.h"
 #include "control/supervisor/udp_guard.h"
+#include "control/supervisor/predecessor.h"
 #include "sys/linux.h"
 #include "sys/log.h"
 #include "util/err.h"
@@ -32,8 +33,11 @@ static int bind_port(struct rn_port_attach *a, const struct rn_config *cfg, uint
 /* The first port is required. Of the others, the node uses those that are free. */
 static int bind_ports(struct rn_port_attach *a, const struct rn_config *cfg) {
   char why[256];
+  uint32_t pauses = 0;
   for (uint32_t i = 0; i < cfg->port.dial_ports; i++) {
-    const int err = bind_port(a, cfg, i, why, sizeof(why));
+    int err = bind_port(a, cfg, i, why, sizeof(why));
+    while (i == 0 && err != RN_OK && err != RN_ERR_NOENT && rn_await_predecessor(&pauses))
+      err = bind_port(a, cfg, i, why, sizeof(why));
     if (err == RN_OK)
       continue;
     if (i == 0) {

@@ -20,6 +20,7 @@
 #include "control/supervisor/handover.h"
 #include "control/supervisor/http_listen.h"
 #include "control/supervisor/parent.h"
+#include "control/supervisor/predecessor.h"
 #include "control/config/paths.h"
 #include "control/shared/secret_file.h"
 #include "sys/event.h"
@@ -119,7 +120,9 @@ static int listen_at(const char *path, int type, uint32_t gid, int *out_fd) {
     return RN_ERR_CONFIG;
   }
   memcpy(a.sun_path, path, strlen(path));
-  if (is_alive(&a, type)) {
+  for (uint32_t pauses = 0; is_alive(&a, type);) {
+    if (rn_await_predecessor(&pauses))
+      continue;
     rn_error("%s: another node answers here", path);
     return RN_ERR_EXIST;
   }
