@@ -53,7 +53,7 @@ endforeach
 control_lib = static_library('rn_control', control_features,
   'node/configure.c', 'node/feature.c', 'node/node.c', 'node/orders.c', 'node/parcel.c', 'node/reload_report.c', 'node/startup.c', 'node/topo_of.c', 'node/usage.c', 'node/warnings.c',
   'admin/admin_calls.c', 'admin/admin_capture.c', 'admin/admin_cluster.c', 'keys/certs.c', 'shared/pcapng.c',
-  'apps/apps_ask.c', 'apps/apps_groups.c', 'apps/apps_lcores.c', 'apps/apps_parcel.c', 'apps/apps_watch.c',
+  'apps/apps_ask.c', 'apps/apps_groups.c', 'apps/apps_lcores.c', 'apps/apps_memory.c', 'apps/apps_parcel.c', 'apps/apps_watch.c',
   'members/address_choice.c',
   'members/cluster_warnings.c', 'members/director_list.c', 'members/directory.c', 'members/event_log.c', 'members/membership.c', 'members/own_tags.c', 'members/resolver.c', 'members/seeds.c', 'members/state_file.c', 'members/worker_list.c',
   'records/exporter.c', 'records/log_line.c',

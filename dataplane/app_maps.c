@@ -28,8 +28,7 @@
 #define SLOW_BELL_NS      200000u
 #define RELAY_FACTOR      100u /* so a slow bell takes 1 % of an lcore at most */
 
-static_assert(RN_ATTACH_LCORES_MAX <= 32, "rn_app_place.users has a bit for each");
-static_assert(RN_ATTACH_APPS_MAX <= 64, "rn_app_maps.relays has a bit for each");
+static_assert(RN_ATTACH_LCORES_MAX <= 64, "rn_app_place.users has a bit for each");
 static_assert(RN_TOPO_LCORES_MAX <= RN_ATTACH_LCORES_MAX, "an application has rings to all lcores");
 
 static const struct rn_sys_call calls[] = {
@@ -81,9 +80,19 @@ static void ignore_bells(struct rn_app_maps *m, const int *fds) {
     (void)epoll_ctl(m->wake_fds[i], EPOLL_CTL_DEL, fds[i], NULL);
 }
 
+/* A mapped place that has these bells; NULL: there is none. */
+static const struct rn_app_place *place_with(const struct rn_app_maps *m, uint32_t bells) {
+  for (uint32_t i = 0; bells != 0 && i < RN_ATTACH_APPS_MAX; i++) {
+    if (m->places[i].bells == bells && atomic_load(&m->places[i].generation) != 0)
+      return &m->places[i];
+  }
+  return NULL;
+}
+
 /* fds: the region, the application's bell, the lcores' bells. */
 static int map_region(struct rn_app_maps *m, const struct rn_attach_map *msg, const int *fds) {
   struct rn_app_place *p = &m->places[msg->app];
+  const struct rn_app_place *twin = place_with(m, msg->bells);
   size_t bytes;
   void *map;
   if (rn_sys_memfd_check(fds[0], &bytes) != RN_OK || bytes < rn_attach_bytes(&msg->size))
@@ -94,7 +103,7 @@ static int map_region(struct rn_app_maps *m, const struct rn_attach_map *msg, co
   /* No huge pages: if the application punched a hole in one, the hole could not be filled again,
    * and touching it would kill this process. */
   (void)madvise(map, bytes, MADV_NOHUGEPAGE);
-  if (hear_bells(m, fds + FDS_BEFORE_LCORES) != RN_OK) {
+  if (twin == NULL && hear_bells(m, fds + FDS_BEFORE_LCORES) != RN_OK) {
     ignore_bells(m, fds + FDS_BEFORE_LCORES);
     rn_sys_unmap(map, bytes);
     return RN_ERR_SYS;
@@ -103,7 +112,11 @@ static int map_region(struct rn_app_maps *m, const struct rn_attach_map *msg, co
   p->region = (struct rn_app_region){
     .map = map, .map_bytes = bytes, .size = msg->size, .version = msg->version, .bell_fd = fds[1]
   };
-  memcpy(p->lcore_bells, fds + FDS_BEFORE_LCORES, m->lcore_count * sizeof(int));
+  p->bells = msg->bells;
+  memcpy(p->lcore_bells, twin != NULL ? twin->lcore_bells : fds + FDS_BEFORE_LCORES,
+         m->lcore_count * sizeof(int));
+  for (uint32_t i = 0; twin != NULL && i < m->lcore_count; i++)
+    close(fds[FDS_BEFORE_LCORES + i]);
   atomic_store(&p->relay_until_ns, atomic_load(&m->relay_until_ns)); /* attaching anew is no help */
   atomic_store(&p->generation, msg->generation); /* pairs with the load in rn_app_maps_take */
   return RN_OK;
@@ -132,9 +145,11 @@ static int unmap_place(struct rn_app_maps *m, struct rn_app_place *p) {
     atomic_store(&p->generation, generation);
     return RN_ERR_STATE;
   }
-  ignore_bells(m, p->lcore_bells);
-  for (uint32_t i = 0; i < m->lcore_count; i++)
-    close(p->lcore_bells[i]);
+  if (place_with(m, p->bells) == NULL) {
+    ignore_bells(m, p->lcore_bells);
+    for (uint32_t i = 0; i < m->lcore_count; i++)
+      close(p->lcore_bells[i]);
+  }
   close(p->region.bell_fd);
   rn_sys_unmap(p->region.map, p->region.map_bytes);
   return RN_OK;
@@ -174,7 +189,7 @@ int rn_app_maps_take(struct rn_app_maps *m, uint32_t lcore_idx, uint32_t app, ui
   if (app >= RN_ATTACH_APPS_MAX || generation == 0)
     return RN_ERR_NOENT;
   struct rn_app_place *p = &m->places[app];
-  atomic_fetch_or(&p->users, 1u << lcore_idx);
+  atomic_fetch_or(&p->users, UINT64_C(1) << lcore_idx);
   if (atomic_load(&p->generation) != generation) { /* pairs with the store in map_region */
     rn_app_maps_give(m, lcore_idx, app);
     return RN_ERR_NOENT;
@@ -184,14 +199,14 @@ int rn_app_maps_take(struct rn_app_maps *m, uint32_t lcore_idx, uint32_t app, ui
 }
 
 void rn_app_maps_give(struct rn_app_maps *m, uint32_t lcore_idx, uint32_t app) {
-  atomic_fetch_and(&m->places[app].users, ~(1u << lcore_idx));
+  atomic_fetch_and(&m->places[app].users, ~(UINT64_C(1) << lcore_idx));
 }
 
 bool rn_app_maps_wake(struct rn_app_maps *m, uint32_t app) {
   struct rn_app_place *p = &m->places[app];
   const uint64_t now = rn_sys_now_ns();
   if (now < atomic_load_explicit(&p->relay_until_ns, memory_order_relaxed)) {
-    atomic_fetch_or(&m->relays, UINT64_C(1) << app);
+    atomic_fetch_or(&m->relays[app / 64], UINT64_C(1) << app % 64);
     rn_sys_event_ring(m->relay_fd);
     return false;
   }
@@ -242,10 +257,12 @@ static int take_message(struct rn_app_maps *m) {
 
 static void relay_bells(struct rn_app_maps *m) {
   (void)rn_sys_event_clear(m->relay_fd);
-  for (uint64_t left = atomic_exchange(&m->relays, 0); left != 0; left &= left - 1) {
-    const struct rn_app_place *p = &m->places[__builtin_ctzll(left)];
-    if (atomic_load(&p->generation) != 0)
-      rn_sys_event_knock(p->region.bell_fd);
+  for (uint32_t word = 0; word < RN_ATTACH_APPS_MAX / 64; word++) {
+    for (uint64_t left = atomic_exchange(&m->relays[word], 0); left != 0; left &= left - 1) {
+      const struct rn_app_place *p = &m->places[64 * word + (uint32_t)__builtin_ctzll(left)];
+      if (atomic_load(&p->generation) != 0)
+        rn_sys_event_knock(p->region.bell_fd);
+    }
   }
 }
 

@@ -26,10 +26,11 @@ struct rn_app_region {
 
 struct rn_app_place {
   _Atomic uint32_t generation; /* 0: nothing is mapped; else region and lcore_bells do not change */
-  _Atomic uint32_t users;      /* lcores that have taken the place, a bit for each */
+  _Atomic uint64_t users;      /* lcores that have taken the place, a bit for each */
   struct rn_app_region region;
   int lcore_bells[RN_ATTACH_LCORES_MAX]; /* the application rings them */
-  _Atomic uint64_t relay_until_ns;       /* until then the thread rings region.bell_fd */
+  uint32_t bells; /* rn_attach_map.bells. The last place with this value closes them */
+  _Atomic uint64_t relay_until_ns; /* until then the thread rings region.bell_fd */
 };
 
 /* All zeros: there are no applications. */
@@ -40,10 +41,11 @@ struct rn_app_maps {
   int wake_fds[RN_ATTACH_LCORES_MAX];
   int lcore_fds[RN_ATTACH_LCORES_MAX]; /* in wake_fds: the other lcores ring them */
   /* Bells that the thread rings for the lcores: see rn_app_maps_wake. */
-  int relay_fd;                    /* wakes the thread */
-  _Atomic uint64_t relays;         /* places whose bell is to be rung, a bit for each */
-  _Atomic uint64_t relay_until_ns; /* set by the last slow bell; new places begin with it */
-  _Atomic uint64_t doubt_until_ns; /* until then lcores measure the processor time of a ring */
+  int relay_fd; /* wakes the thread */
+  _Atomic uint64_t
+      relays[RN_ATTACH_APPS_MAX / 64]; /* places whose bell is to be rung, a bit for each */
+  _Atomic uint64_t relay_until_ns;     /* set by the last slow bell; new places begin with it */
+  _Atomic uint64_t doubt_until_ns;     /* until then lcores measure the processor time of a ring */
   struct rn_app_place places[RN_ATTACH_APPS_MAX];
 };
 

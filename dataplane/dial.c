@@ -1,5 +1,6 @@
 /* dataplane/dial.c: the source address and port of connections that an lcore dials. */
 #include "dataplane/lcore.h"
+#include "dataplane/port/udp.h"
 #include "quic/packet/retry.h"
 #include "rpc/forward/dial_port.h"
 #include "util/err.h"
@@ -78,6 +79,20 @@ static uint64_t own_ports(const struct rn_lcore *lc, uint64_t ports) {
   return ports & own;
 }
 
+static void add_far_ports(const struct rn_lcore *lc, struct rn_dial_port_config *cfg) {
+  const struct rn_port *p = lc->port;
+  if (p->sockets == NULL && !p->dealt) {
+    cfg->far = cfg->rss != NULL ? p->far_ports : (struct rn_port_range){ 0 };
+    return;
+  }
+  const uint32_t queue_of_first = p->sockets != NULL ? p->sockets->near_groups % p->queues : 0;
+  const uint32_t others = (lc->idx + p->queues - queue_of_first) % p->queues;
+  if (others < p->far_ports.count)
+    cfg->far = (struct rn_port_range){ (uint16_t)(p->far_ports.first + others),
+                                       (uint16_t)(p->far_ports.count - others) };
+  cfg->far_step = p->queues;
+}
+
 int rn_lcore_dial_setup(struct rn_lcore *lc) {
   const struct rn_config *c = &lc->topo->config;
   struct rn_dial_port_config cfg = { .first_port = rn_link_if(lc->link)->udp_port,
@@ -92,8 +107,10 @@ int rn_lcore_dial_setup(struct rn_lcore *lc) {
   /* If the port does not decide which lcore gets a datagram, one source port is enough. */
   if (c->lcores.scatter || !lc->port->driver->flows_stay)
     cfg.ports = 1;
+  else
+    add_far_ports(lc, &cfg);
   cfg.own_ports = own_ports(lc, cfg.ports);
-  if (cfg.own_ports != 0)
+  if (cfg.own_ports != 0 || (cfg.far.count != 0 && cfg.far_step != 0))
     cfg.ports = cfg.own_ports | 1;
   if (getrandom(cfg.hash_key, sizeof(cfg.hash_key), 0) != (ssize_t)sizeof(cfg.hash_key))
     return RN_ERR_SYS;

@@ -246,7 +246,9 @@ static int open_port(const struct rn_topo_view *view, const struct args *args, s
   struct rn_port_config cfg = { .profile = p,
                                 .grant = args->grant,
                                 .udp_ports = args->mandate.udp_ports,
-                                .deals_ports = deals_ports(t->lcore_count, args->mandate.udp_ports),
+                                .far_ports = args->mandate.far_ports,
+                                .deals_ports = args->mandate.far_ports.count > 0 ||
+                                               deals_ports(t->lcore_count, args->mandate.udp_ports),
                                 .queues = (uint16_t)t->lcore_count,
                                 .rx_descs = (uint16_t)p->rx_descriptors,
                                 .tx_descs = (uint16_t)p->tx_descriptors,
@@ -374,7 +376,11 @@ static void say_what_is_served(const struct rn_topo *t, const struct rn_net_if *
           addr, nif->mtu, t->lcore_count);
   if (t->config.port.dial_ports > 1)
     rn_info("dialling from %d UDP ports of %u to %u", __builtin_popcountll(udp_ports),
-            t->config.port.listen_port, t->config.port.listen_port + t->config.port.dial_ports - 1);
+            t->config.port.listen_port,
+            t->config.port.listen_port + rn_near_ports(t->config.port.dial_ports) - 1);
+  if (nif->far_ports.count > 0)
+    rn_info("dialling from the UDP ports %u to %u too", nif->far_ports.first,
+            nif->far_ports.first + nif->far_ports.count - 1);
 }
 
 static int run_all(const struct start *start, struct rn_port *port, char *why, size_t why_bytes) {

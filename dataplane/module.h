@@ -41,6 +41,8 @@ struct rn_module_env {
               struct rn_addr *out);
   uint32_t (*dial_spread)(void *ctx, const struct rn_addr *peer); /* as rn_pool_params.spread */
   void *source_ctx;
+  /* Ends the sleep of another lcore; ctx is not used. */
+  void (*wake)(void *ctx, uint32_t lcore_idx);
   /* As in struct rn_quic_params; ctx is not used. */
   void (*rand)(void *ctx, uint8_t *out, size_t n);
   struct rn_modules *modules; /* set by rn_modules_init */

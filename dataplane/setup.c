@@ -4,6 +4,7 @@
 #include "util/layout.h"
 #include "dataplane/quic_of.h"
 #include "quic/mtu.h"
+#include "sys/event.h"
 #include "sys/clock.h"
 #include "sys/log.h"
 #include "util/err.h"
@@ -186,6 +187,7 @@ static int make_link(struct rn_lcore *lc, const struct rn_lcore_shared *shared, 
     return err;
   }
   cfg.nif.udp_ports = shared->udp_ports;
+  cfg.nif.far_ports = lc->port->far_ports;
   cfg.nif.blocks = shared->blocks;
   lc->link_bytes = rn_link_footprint(cfg.neighbours);
   void *mem = rn_lcore_memory(lc->link_bytes);
@@ -299,6 +301,11 @@ static void unlimit_methods(struct rn_lcore *lc) {
 
 /* ---- modules ---- */
 
+static void wake_lcore(void *ctx, uint32_t idx) {
+  (void)ctx;
+  rn_sys_event_ring(RN_TOPO_FD_LCORE(idx));
+}
+
 static int make_modules(struct rn_lcore *lc, const struct rn_lcore_shared *shared, char *why,
                         size_t why_bytes) {
   const struct rn_module_env env = { .topo = lc->topo,
@@ -314,6 +321,7 @@ static int make_modules(struct rn_lcore *lc, const struct rn_lcore_shared *share
                                      .dial = rn_lcore_dial,
                                      .dial_spread = rn_lcore_dial_spread,
                                      .source_ctx = lc,
+                                     .wake = wake_lcore,
                                      .rand = fill_random };
   return rn_modules_init(&lc->modules, rn_module_list, &env, rn_lcore_memory, shared->modules, why,
                          why_bytes);

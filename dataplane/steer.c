@@ -23,11 +23,11 @@ static_assert(sizeof(struct head) <= RN_STEER_HEAD_BYTES, "a slot holds head and
 
 /* The memory begins with one of these for each lcore. The rings follow. */
 struct senders {
-  _Alignas(64) _Atomic uint32_t bits; /* bit i: lcore i has made its ring to this lcore */
+  _Alignas(64) _Atomic uint64_t bits; /* bit i: lcore i has made its ring to this lcore */
 };
-static_assert(RN_TOPO_LCORES_MAX <= 32, "a bit for each");
+static_assert(RN_TOPO_LCORES_MAX <= 64, "a bit for each");
 
-static _Atomic uint32_t *senders_of(const struct rn_steer *s, uint32_t idx) {
+static _Atomic uint64_t *senders_of(const struct rn_steer *s, uint32_t idx) {
   return &((struct senders *)s->mem)[idx].bits;
 }
 
@@ -51,15 +51,15 @@ static void make_ring(struct rn_steer *s, uint32_t to) {
   void *ring = ring_at(s, s->idx, to);
   RN_ASSERT(rn_ring_format_zeroed(ring, &ring_size, SCHEMA, 1) == RN_OK);
   RN_ASSERT(rn_ring_tx_attach(&s->to[to], ring, &ring_size, SCHEMA) == RN_OK);
-  s->made |= 1u << to;
-  atomic_fetch_or(senders_of(s, to), 1u << s->idx); /* pairs with the load in find_rings */
+  s->made |= UINT64_C(1) << to;
+  atomic_fetch_or(senders_of(s, to), UINT64_C(1) << s->idx); /* pairs with the load in find_rings */
 }
 
 /* Attaches to the rings that other lcores have made since the last call. */
 static void find_rings(struct rn_steer *s) {
-  const uint32_t fresh = atomic_load(senders_of(s, s->idx)) & ~s->attached;
-  for (uint32_t left = fresh; left != 0; left &= left - 1) {
-    const uint32_t i = (uint32_t)__builtin_ctz(left);
+  const uint64_t fresh = atomic_load(senders_of(s, s->idx)) & ~s->attached;
+  for (uint64_t left = fresh; left != 0; left &= left - 1) {
+    const uint32_t i = (uint32_t)__builtin_ctzll(left);
     RN_ASSERT(rn_ring_rx_attach(&s->from[i], ring_at(s, i, s->idx), &ring_size, SCHEMA) == RN_OK);
   }
   s->attached |= fresh;
@@ -123,14 +123,14 @@ size_t rn_steer_receive(struct rn_steer *s) {
 }
 
 void rn_steer_awake(struct rn_steer *s) {
-  for (uint32_t left = s->attached; left != 0; left &= left - 1)
-    rn_ring_awake(&s->from[__builtin_ctz(left)]);
+  for (uint64_t left = s->attached; left != 0; left &= left - 1)
+    rn_ring_awake(&s->from[__builtin_ctzll(left)]);
 }
 
 bool rn_steer_sleep(struct rn_steer *s) {
   find_rings(s);
-  for (uint32_t left = s->attached; left != 0; left &= left - 1) {
-    if (!rn_ring_sleep(&s->from[__builtin_ctz(left)])) {
+  for (uint64_t left = s->attached; left != 0; left &= left - 1) {
+    if (!rn_ring_sleep(&s->from[__builtin_ctzll(left)])) {
       rn_steer_awake(s);
       return false;
     }

@@ -26,8 +26,8 @@ struct rn_steer {
   uint32_t idx;
   uint32_t count;
   uint32_t first;    /* the lcore whose ring is read first next time */
-  uint32_t made;     /* bit i: to[i] is attached */
-  uint32_t attached; /* bit i: from[i] is attached */
+  uint64_t made;     /* bit i: to[i] is attached */
+  uint64_t attached; /* bit i: from[i] is attached */
   void *mem;
   struct rn_ring_tx to[RN_TOPO_LCORES_MAX];
   struct rn_ring_rx from[RN_TOPO_LCORES_MAX];

@@ -1,5 +1,5 @@
-/* bench/micro/attachment.h: what rpcnet-control does for an application that attaches to a node of
- * one lcore. Each function waits for the application, and ends the program after an error. */
+/* bench/micro/attachment.h: what rpcnet-control does for an application that attaches to a
+ * node. Each function waits for the application, and ends the program after an error. */
 #pragma once
 #include <stdint.h>
 
@@ -10,8 +10,9 @@ struct attachment {
   /* Set by the caller. */
   struct rn_app_maps *maps; /* the memory that the node's module `apps` shares */
   uint32_t calls;           /* most calls that the application has at a time */
-  void (*tell)(void *ctx, const struct rn_msg *m); /* gives the lcore a message */
+  void (*tell)(void *ctx, const struct rn_msg *m); /* gives each lcore a message */
   void *ctx;
+  uint32_t lcores; /* 0: one */
 
   char path[64]; /* of the socket; the caller unlinks it */
   int listener;

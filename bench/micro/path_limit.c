@@ -2,7 +2,7 @@
  *
  *   clients -> director -> workers -> attached applications, which echo
  *
- * Each node is an lcore of the product, from its loop down to the Ethernet frames. All stages take
+ * Each node has lcores of the product, from their loop down to the Ethernet frames. All stages take
  * turns in one thread, so they share its cache. The director is the bottleneck: after each of its
  * bursts, the other stages answer what it has sent. Their clock is simulated, so the work is the
  * same in each run. The only system calls of a call are the doorbells of an application. */
@@ -13,9 +13,12 @@
 #include "cluster/balance/worker_set.h"
 #include "sys/clock.h"
 #include "sys/log.h"
+#include "util/err.h"
 #include "wait/batch.h"
 
 #include <err.h>
+#include <fcntl.h>
+#include <unistd.h>
 
 #define SETTLE_NS (100 * RN_NS_PER_MS) /* for the probes of the path MTU, and delayed ACKs */
 #define IDLE_NS   UINT64_C(100000)     /* a turn in which no frame was sent */
@@ -31,6 +34,7 @@ struct path {
   uint32_t worker_count;
   uint64_t read_ns;          /* the last reading of the real clock */
   uint64_t spent_ns[STAGES]; /* real time */
+  uint64_t turns[STAGES];
 };
 
 /* ---- turns ---- */
@@ -43,8 +47,8 @@ struct path {
 #define COUNTED __attribute__((noipa))
 #endif
 COUNTED void client_counted(struct path *p);
-COUNTED void director_counted(struct path *p);
-COUNTED void worker_counted(struct path *p, struct node *n);
+COUNTED void director_counted(struct path *p, struct node_lcore *l);
+COUNTED void worker_counted(struct path *p, struct node_lcore *l);
 COUNTED void application_counted(struct path *p, struct node *n);
 COUNTED void round_counted(struct path *p, uint64_t calls, uint64_t until_ns);
 
@@ -59,13 +63,13 @@ void client_counted(struct path *p) {
   charge(p, CLIENT);
 }
 
-void director_counted(struct path *p) {
-  rn_lcore_step(&p->director->lcore);
+void director_counted(struct path *p, struct node_lcore *l) {
+  rn_lcore_step(&l->lcore);
   charge(p, DIRECTOR);
 }
 
-void worker_counted(struct path *p, struct node *n) {
-  rn_lcore_step(&n->lcore);
+void worker_counted(struct path *p, struct node_lcore *l) {
+  rn_lcore_step(&l->lcore);
   charge(p, WORKER);
 }
 
@@ -73,25 +77,38 @@ void application_counted(struct path *p, struct node *n) {
   const int messages = rpcnet_app_process(n->app, 0);
   if (messages < 0)
     errx(1, "%s", rpcnet_app_error(n->app));
-  n->has_news |= messages > 0;
+  n->app_has_worked = messages > 0;
   charge(p, APPLICATION);
 }
 
 /* The bench's own work since the last stage is charged to none. */
-static void prepare(struct path *p, struct node *n) {
-  node_set_clock(n);
+static void prepare(struct path *p, struct node_lcore *l, enum stage stage) {
+  node_set_clock(l);
+  p->turns[stage]++;
   p->read_ns = machine_real_ns();
 }
 
+/* The application answers after all lcores have had their turn. */
 static void worker_turn(struct path *p, struct node *n) {
-  prepare(p, n);
-  worker_counted(p, n);
-  application_counted(p, n);
-  if (node_is_due(n)) {
-    prepare(p, n);
-    worker_counted(p, n);
+  uint64_t busy = 0;
+  for (struct node_lcore *l = n->lcores; l < n->end; l++) {
+    if (!node_is_due(l))
+      continue;
+    busy |= UINT64_C(1) << l->lcore.idx;
+    prepare(p, l, WORKER);
+    worker_counted(p, l);
   }
-  node_control(n);
+  if (busy == 0)
+    return;
+  application_counted(p, n);
+  for (; busy != 0; busy &= busy - 1) {
+    struct node_lcore *l = &n->lcores[__builtin_ctzll(busy)];
+    if (n->app_has_worked || node_is_due(l)) {
+      prepare(p, l, WORKER);
+      worker_counted(p, l);
+    }
+    node_control(l);
+  }
 }
 
 static void turn(struct path *p) {
@@ -99,18 +116,21 @@ static void turn(struct path *p) {
   const uint64_t received = host->received;
   p->read_ns = machine_real_ns();
   client_counted(p);
-  if (node_is_due(p->director)) {
-    prepare(p, p->director);
-    director_counted(p);
-    node_control(p->director);
+  for (struct node_lcore *l = p->director->lcores; l < p->director->end; l++) {
+    if (!node_is_due(l))
+      continue;
+    prepare(p, l, DIRECTOR);
+    director_counted(p, l);
+    node_control(l);
   }
-  for (uint32_t i = 0; i < p->worker_count; i++) {
-    if (node_is_due(p->workers[i]))
-      worker_turn(p, p->workers[i]);
-  }
+  for (uint32_t i = 0; i < p->worker_count; i++)
+    worker_turn(p, p->workers[i]);
   const uint64_t frames = host->received - received;
-  const bool idle = frames == 0 && !lan_has_frames(host) && !lan_has_frames(p->clients->host);
-  machine_advance(idle ? IDLE_NS : (1 + frames) * NODE_TURN_NS);
+  RN_ASSERT(host->port.queues > 0);
+  bool idle = frames == 0 && !lan_has_frames(p->clients->host, 0);
+  for (uint32_t i = 0; i < host->port.queues; i++)
+    idle &= !lan_has_frames(host, i);
+  machine_advance(idle ? IDLE_NS : (1 + frames / host->port.queues) * NODE_TURN_NS);
 }
 
 /* Runs until this many more calls are answered, or until a time of the real clock. */
@@ -133,10 +153,20 @@ static void finish(struct path *p) {
   }
 }
 
-static struct path *path_new(uint32_t clients, uint32_t workers, uint32_t calls) {
+/* Lcores ring each other's bells by fixed numbers, which must not belong to anything else. */
+static void mute_bells(uint32_t lcores) {
+  const int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
+  for (uint32_t i = 0; lcores > 1 && i < lcores; i++) {
+    if (nowhere < 0 || dup2(nowhere, RN_TOPO_FD_LCORE(i)) < 0)
+      err(1, "a bell");
+  }
+}
+
+static struct path *path_new(uint32_t clients, uint32_t workers, uint32_t calls, uint32_t lcores) {
   static struct path p;
-  const struct rn_addr director = lan_addr(DIRECTOR_HOST, 0, NODE_PORT);
-  lan_start(FIRST_WORKER_HOST + workers);
+  const struct rn_addr director = lan_addr(DIRECTOR_HOST, 0, LAN_NODE_PORT);
+  mute_bells(lcores);
+  lan_start(FIRST_WORKER_HOST + workers, lcores);
   machine_start();
   const struct pki *pki = pki_new(PKI_P256);
   p.worker_count = workers;
@@ -154,7 +184,7 @@ static struct path *path_new(uint32_t clients, uint32_t workers, uint32_t calls)
 
 struct options {
   struct rounds r;
-  uint32_t clients, workers;
+  uint32_t clients, workers, lcores;
   uint32_t calls_max; /* open, of all clients */
   struct rounds_list bytes, bursts;
 };
@@ -167,6 +197,7 @@ struct result {
   double ns[STAGES][ROUNDS_MAX]; /* for each call */
   uint64_t calls;
   uint64_t received, sent; /* frames of the director */
+  uint64_t turns[STAGES];
 };
 
 static void measure(struct path *p, const struct options *o, struct load load, struct result *out) {
@@ -174,7 +205,7 @@ static void measure(struct path *p, const struct options *o, struct load load, s
   /* A director makes batches only after a block of answers, and some from each worker. */
   const bool learns = p->clients->answered == 0 || o->r.calls == 0;
   const uint64_t warm_up = (uint64_t)o->clients * load.outstanding * 4 +
-                           (learns ? o->workers * RN_BATCH_BLOCK * 5 / 4 : 0);
+                           (learns ? o->lcores * o->workers * RN_BATCH_BLOCK * 5 / 4 : 0);
   finish(p);
   p->director->host->burst = load.burst;
   clients_call(p->clients, load.outstanding, load.bytes);
@@ -185,6 +216,7 @@ static void measure(struct path *p, const struct options *o, struct load load, s
   for (int r = 0; r < o->r.rounds; r++) {
     const uint64_t answered = p->clients->answered, received = host->received, sent = host->sent;
     memset(p->spent_ns, 0, sizeof(p->spent_ns));
+    memset(p->turns, 0, sizeof(p->turns));
     if (o->r.calls != 0)
       round_counted(p, o->r.calls, UINT64_MAX);
     else
@@ -192,8 +224,10 @@ static void measure(struct path *p, const struct options *o, struct load load, s
     const uint64_t calls = p->clients->answered - answered;
     if (calls == 0)
       errx(1, "no call was answered in a round: raise --seconds");
-    for (int s = 0; s < STAGES; s++)
+    for (int s = 0; s < STAGES; s++) {
       out->ns[s][r] = (double)p->spent_ns[s] / (double)calls;
+      out->turns[s] += p->turns[s];
+    }
     out->calls += calls;
     out->received += host->received - received;
     out->sent += host->sent - sent;
@@ -211,6 +245,9 @@ static void print_json(const struct options *o, struct load load, struct result 
     printf(", \"%s_ns\": %.1f, \"%s_min_ns\": %.1f, \"%s_max_ns\": %.1f", name, median, name,
            r->ns[s][0], name, r->ns[s][o->r.rounds - 1]);
   }
+  printf(", \"lcores\": %u, \"director_turns_per_call\": %.3f, \"worker_turns_per_call\": %.3f",
+         o->lcores, (double)r->turns[DIRECTOR] / (double)r->calls,
+         (double)r->turns[WORKER] / (double)r->calls);
   printf(", \"director_received_per_call\": %.2f, \"director_sent_per_call\": %.2f}",
          (double)r->received / (double)r->calls, (double)r->sent / (double)r->calls);
 }
@@ -254,6 +291,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   case 'w':
     o->workers = rounds_number(state, "--workers", arg, 1, RN_BAL_WORKERS_MAX);
     return 0;
+  case 'l':
+    o->lcores = rounds_number(state, "--lcores", arg, 1, RN_TOPO_LCORES_MAX);
+    return 0;
   case 'b':
     rounds_add(state, &o->bytes, rounds_number(state, "--bytes", arg, 0, CLIENTS_BYTES_MAX));
     return 0;
@@ -275,7 +315,8 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
 int main(int argc, char **argv) {
   static const struct argp_option opts[] = {
     { "clients", 'n', "N", 0, "each with a connection and a port of its own (default 120)", 0 },
-    { "workers", 'w', "N", 0, "each with one lcore and one application (default 10)", 0 },
+    { "workers", 'w', "N", 0, "each with one application (default 10)", 0 },
+    { "lcores", 'l', "N", 0, "of the director and of each worker (default 1)", 0 },
     { "bytes", 'b', "N", 0, "of params and of answer (default 32); may be repeated", 0 },
     { "burst", 'u', "N", 0, "most frames in a turn of the director (default 64); may be repeated",
       0 },
@@ -293,10 +334,10 @@ int main(int argc, char **argv) {
     .children = children
   };
   static struct result result;
-  struct options o = { .clients = 120, .workers = 10 };
+  struct options o = { .clients = 120, .workers = 10, .lcores = 1 };
   argp_parse(&argp, argc, argv, 0, NULL, &o);
   rn_log_init("path_limit", RN_LOG_WARN);
-  struct path *p = path_new(o.clients, o.workers, o.calls_max);
+  struct path *p = path_new(o.clients, o.workers, o.calls_max, o.lcores);
   for (int i = 0; i < o.r.count * o.bytes.count * o.bursts.count; i++) {
     const struct load load = { .outstanding = o.r.outstanding[i / o.bursts.count / o.bytes.count],
                                .bytes = o.bytes.values[i / o.bursts.count % o.bytes.count],

@@ -15,7 +15,8 @@ CPU_USE = Quantity("cpu_pct", "use of a core", "{:.0f} %".format, compared=False
 # The title of each row of the part lcores, by its case and who was measured.
 LCORE_ROWS = {("stop and go", "node"): "stop and go, one lcore", ("stop and go", "two lcores"): "stop and go, two lcores",
               ("worker with 8 lcores", "node"): "worker with 8 lcores", ("choosing a worker", "node"): "one lcore", ("choosing a worker", "32 lcores"): "32 lcores",
-              ("16x64", "node"): "direct calls, one lcore", ("16x64", "two lcores"): "direct calls, two lcores"}
+              ("16x64", "node"): "direct calls, one lcore", ("16x64", "two lcores"): "direct calls, two lcores",
+              **{(f"{count} lcores", "node"): f"direct calls, {count} lcores" for count in range(4, 65)}}
 
 
 def cases_of(run: Run, part: str) -> Cases:

@@ -1,4 +1,4 @@
-"""The part of bench/run that measures several lcores, on a machine with only two cores. parts.py explains what a part is."""
+"""The part of bench/run that measures several lcores, with as many cores as the machine has. parts.py explains what a part is."""
 import os
 import signal
 import subprocess
@@ -18,6 +18,7 @@ from servers import Node, counters, cpu_s, variant
 WARM_CYCLES, CYCLES = 8, 12
 FILL_S, WORK_S = 0.02, 0.025
 WORKER_LCORES = 8
+LCORES_MAX = 64
 TwoLcores = variant(Node, name="two lcores", cores=[0, 1])
 
 
@@ -92,3 +93,7 @@ def lcores(b: Bench) -> Part:
         with b.servers(Node, TwoLcores) as servers:
             # The kernel chooses an lcore by the client's port.
             yield "16x64", b.calls(servers, Load(connections=16, threads=8))
+    most = min((os.cpu_count() or 0) // 2, LCORES_MAX)  # the other half of the cores is the client's
+    for count in sorted({count for count in (4, 8, 16, 32, most) if 4 <= count <= most}):
+        with b.servers(variant(Node, name="node", cores=list(range(count)))) as servers:
+            yield f"{count} lcores", b.calls(servers, Load(connections=16 * count, threads=count))

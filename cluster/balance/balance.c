@@ -52,7 +52,7 @@ size_t rn_bal_footprint(uint32_t workers) {
 }
 
 static int config_check(const struct rn_bal_config *cfg) {
-  if (cfg->strategy == NULL || cfg->decay_ns == 0 || (cfg->parts > 0 && cfg->part >= cfg->parts))
+  if (cfg->strategy == NULL || cfg->decay_ns == 0)
     return RN_ERR_INVAL;
   return rn_outlier_config_check(&cfg->outlier);
 }
@@ -215,29 +215,12 @@ static bool has_near(const struct rn_worker_set *p) {
   return false;
 }
 
-/* Cuts the usual set into one slice for each lcore, and keeps as many slices from our own on as
- * give RN_BAL_PART_LEAST workers. So each worker has the same number of lcores. The set is in the
- * order of the keys: a worker that comes or goes moves at most one other at each cut. */
-static void keep_part(struct rn_bal *b) {
-  struct rn_bal_set *s = &b->set;
-  const uint32_t n = s->count, parts = b->cfg.parts;
-  b->divided = n >= RN_BAL_DIVIDE_FROM && parts > 1 && !b->cfg.strategy->uses_affinity;
-  if (!b->divided)
-    return;
-  const uint32_t slices = (RN_BAL_PART_LEAST * parts + n - 1) / n;
-  memset(s->bits, 0, sizeof(s->bits));
-  for (uint32_t i = b->cfg.part * n / parts; i < (b->cfg.part + slices) * n / parts; i++)
-    s->bits[s->at[i % n] / 64] |= (uint64_t)1 << (s->at[i % n] % 64);
-  set_list(b, s);
-}
-
 static void balance_renew(struct rn_bal *b, uint64_t now_ns) {
   survey(b, now_ns);
   balance_fill(b, &b->set, b->cfg.near_first);
   b->away = b->cfg.near_first && b->set.count == 0 && has_near(b->snapshot);
   if (b->cfg.near_first && b->set.count == 0)
     balance_fill(b, &b->set, false);
-  keep_part(b);
   b->set_open = 0;
   for (uint32_t i = 0; i < b->set.count; i++)
     b->set_open += b->items[b->set.at[i]].open_count;
@@ -431,6 +414,7 @@ static void balance_begin(struct rn_bal *b, uint32_t idx, const struct rn_bal_as
                                .idx = (uint16_t)idx,
                                .slot = b->slots[idx] };
   t->may_be_slow = !may_batch(b, ask) || !batch_is_quick(b, idx, method, ask->now_ns);
+  b->load->slot[t->slot].is_quick = b->is_quick;
   t->counted = rn_load_begin(b->load, t->slot, it->key, t->may_be_slow, &t->generation);
   if (it->open_count == 0)
     it->moved_ns = ask->now_ns;
@@ -446,14 +430,6 @@ static void balance_begin(struct rn_bal *b, uint32_t idx, const struct rn_bal_as
     b->stats.probes++;
     b->dirty = true; /* no other call may go there until this one has ended */
   }
-}
-
-bool rn_bal_in_part(struct rn_bal *b, uint32_t idx, uint64_t now_ns) {
-  if (b->snapshot->count < RN_BAL_DIVIDE_FROM)
-    return true;
-  if (b->dirty || now_ns >= b->wake_ns)
-    balance_renew(b, now_ns);
-  return !b->divided || set_has(&b->set, idx);
 }
 
 bool rn_bal_uses_affinity(const struct rn_bal *b) { return b->cfg.strategy->uses_affinity; }

@@ -24,11 +24,7 @@
  *      empty the queue
  *   7  with `batch`, a quick unary call follows the last one of the same now_ns to its worker
  *      (wait/batch.h), unless that worker has a call of any route or lcore that may be slow.
- *      Under saturation it also follows a call of an earlier now_ns (wait/queueing.h)
- *
- * If rules 1 to 3 leave RN_BAL_DIVIDE_FROM workers or more, the lcores divide them, so that each
- * needs connections only to its part. A call goes outside the part only if it has no worker left
- * there. A strategy that uses affinity is never divided. */
+ *      Under saturation it also follows a call of an earlier now_ns (wait/queueing.h) */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -40,12 +36,10 @@
 #include "schema/strategy.h"
 #include "wait/outcomes.h"
 
-#define RN_BAL_TRIED_MAX   8u
-#define RN_BAL_DIVIDE_FROM 256u
-#define RN_BAL_PART_LEAST  32u   /* enough for a good choice */
-#define RN_BAL_METHODS     256u  /* methods with errors that a balancer keeps track of */
-#define RN_BAL_RECORDS     2048u /* pairs of such a method and a worker */
-#define RN_BAL_NAME_BYTES  64u   /* of a method's name in rn_bal_troubles, with the NUL */
+#define RN_BAL_TRIED_MAX  8u
+#define RN_BAL_METHODS    256u  /* methods with errors that a balancer keeps track of */
+#define RN_BAL_RECORDS    2048u /* pairs of such a method and a worker */
+#define RN_BAL_NAME_BYTES 64u   /* of a method's name in rn_bal_troubles, with the NUL */
 
 struct rn_bal; /* opaque; balance_priv.h */
 struct rn_bal_set;
@@ -98,10 +92,9 @@ const char *rn_bal_strategy_name(const struct rn_bal_strategy *strategy);
 struct rn_bal_config {
   const struct rn_bal_strategy *strategy;
   bool near_first;
-  uint8_t batch;        /* the most calls of a batch; 0 or 1: no batches */
-  uint16_t part, parts; /* this lcore, and how many divide the workers; parts 0: none do */
-  uint32_t max_open;    /* calls of this route on this lcore; 0: no limit */
-  uint64_t decay_ns;    /* p2c_ewma, least_load: how long a slow answer is remembered; above 0 */
+  uint8_t batch;     /* the most calls of a batch; 0 or 1: no batches */
+  uint32_t max_open; /* calls of this route on this lcore; 0: no limit */
+  uint64_t decay_ns; /* p2c_ewma, least_load: how long a slow answer is remembered; above 0 */
   struct rn_outlier_config outlier;
 };
 
@@ -249,8 +242,6 @@ void rn_bal_heard(struct rn_bal *b, const struct rn_outcome *o);
 /* Adds a worker. Above RN_BAL_TRIED_MAX, the oldest one is dropped. */
 void rn_bal_tried_add(struct rn_bal_tried *tried, uint64_t key);
 
-/* False if the lcores divide the workers, and the one at idx of the snapshot is not in our part. */
-bool rn_bal_in_part(struct rn_bal *b, uint32_t idx, uint64_t now_ns);
 /* The present snapshot; NULL before the first. */
 const struct rn_worker_set *rn_worker_set(const struct rn_bal *b);
 /* Tickets that were not given back yet. */

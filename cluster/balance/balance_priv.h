@@ -73,7 +73,6 @@ struct rn_bal {
   bool dirty;         /* set must be computed again */
   bool panic;         /* ejection is ignored */
   bool away;          /* near_first, but no near worker can be used */
-  bool divided;       /* set holds only this lcore's part */
   bool watching;      /* `methods` is in use */
   bool offers_differ; /* not all workers have, and have had, the same offer */
   bool is_quick;      /* the route's answers are, so old counts of other lcores do no harm */

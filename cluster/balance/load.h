@@ -1,13 +1,11 @@
 /* cluster/balance/load.h: how many calls each worker has open, over all lcores, without a lock.
  *
- *   shared   lcore 0   [slot 0][slot 1] ...       written by lcore 0 alone
- *            lcore 1   [slot 0][slot 1] ...       written by lcore 1 alone
+ * The lcores share one sum for each worker, on a cache line of its own, so a pick costs the same
+ * with any number of lcores. Each use of a sum takes that line from another core. So for quick
+ * calls an lcore reads the sum only once in each epoch. It adds its own count then, and whenever
+ * that has doubled or halved.
  *
- * A worker's sum is one relaxed load per lcore: it can be a call behind, never torn. Each lcore
- * begins on a cache line of its own. Reading a count that has changed takes that line from another
- * core, so for quick calls an lcore reads the others' counts only once in each epoch.
- *
- * A slot is a place in these arrays, the same for all routes. Control gives a slot to a worker for
+ * A slot is a place among these sums, the same for all routes. Control gives a slot to a worker for
  * as long as it knows the worker. When another worker gets the slot, each lcore counts from 0
  * again. Open calls to the previous worker then end without being counted. */
 #pragma once
@@ -18,8 +16,7 @@
 
 #define RN_LOAD_LCORES_MAX 256u
 #define RN_LOAD_SLOTS_MAX  8192u
-#define RN_LOAD_SLOW       0x80000000u /* in a shared count: one of these calls may be slow */
-#define RN_LOAD_EXACT      0u          /* in place of an epoch */
+#define RN_LOAD_EXACT      0u /* in place of an epoch */
 
 /* A worker's calls. */
 struct rn_load_calls {
@@ -36,26 +33,28 @@ struct rn_load_slot {
   uint32_t slow_count; /* of open_count */
   uint32_t epoch;      /* in which `others` was read */
   struct rn_load_calls others;
+  uint64_t shown; /* this lcore's part of the sum */
+  bool is_quick;  /* the worker's calls are, so the sum may lag. The balancer sets it */
 };
 
 /* The counts of one lcore. */
 struct rn_load {
-  _Atomic uint32_t *all;  /* the shared arrays */
-  _Atomic uint32_t *mine; /* the part of this lcore */
-  uint32_t lcores, slots, stride;
-  uint32_t lcore_idx;
+  struct rn_load_sum {
+    _Alignas(64) _Atomic uint64_t both; /* open calls; above them, the lcores with a slow call */
+  } *sums;
+  uint32_t lcores, slots;
   uint64_t taken_over; /* slots that another worker got while calls were open */
   uint64_t stale;      /* calls that ended after another worker had got the slot */
   struct rn_load_slot slot[];
 };
 
-/* Bytes of the shared arrays, 64-byte aligned; 0 unless lcores is 1..RN_LOAD_LCORES_MAX and slots
- * 1..RN_LOAD_SLOTS_MAX. The arrays must be all zeros at first. */
+/* Bytes of the shared sums, 64-byte aligned; 0 unless lcores is 1..RN_LOAD_LCORES_MAX and slots
+ * 1..RN_LOAD_SLOTS_MAX. The sums must be all zeros at first. */
 size_t rn_load_shared_bytes(uint32_t lcores, uint32_t slots);
 /* Bytes of a struct rn_load, 64-byte aligned; 0 when slots is out of range. */
 size_t rn_load_footprint(uint32_t slots);
 
-/* Formats mem for the lcore, and clears its own shared array. Both memories stay the caller's.
+/* Formats mem for the lcore. Both memories stay the caller's.
  * RN_OK or RN_ERR_INVAL. Nothing to release. */
 int rn_load_init(void *mem, void *shared, uint32_t lcores, uint32_t slots, uint32_t lcore_idx,
                  struct rn_load **out);
@@ -73,10 +72,9 @@ void rn_load_end(struct rn_load *l, uint32_t slot, bool may_be_slow, uint32_t ge
 
 /* Open calls of the slot's worker, over all lcores. slot < slots. */
 static inline uint32_t rn_load_sum(const struct rn_load *l, uint32_t slot) {
-  uint32_t sum = 0;
-  for (uint32_t i = 0; i < l->lcores; i++)
-    sum += atomic_load_explicit(&l->all[(size_t)i * l->stride + slot], memory_order_relaxed);
-  return sum & ~RN_LOAD_SLOW;
+  const struct rn_load_slot *s = &l->slot[slot];
+  const uint64_t both = atomic_load_explicit(&l->sums[slot].both, memory_order_relaxed);
+  return (uint32_t)(both - s->shown) + s->open_count;
 }
 
 /* An epoch lasts 131 us. Never RN_LOAD_EXACT. */
@@ -90,11 +88,16 @@ void rn_load_read(struct rn_load *l, uint32_t slot, uint32_t epoch);
 static inline struct rn_load_calls rn_load_recent(struct rn_load *l, uint32_t slot,
                                                   uint32_t epoch) {
   const struct rn_load_slot *s = &l->slot[slot];
-  if (l->lcores > 1 && (s->epoch != epoch || epoch == RN_LOAD_EXACT))
+  if (l->lcores > 1 && epoch == RN_LOAD_EXACT) {
+    const uint64_t both = atomic_load_explicit(&l->sums[slot].both, memory_order_relaxed);
+    return (struct rn_load_calls){ (uint32_t)(both - s->shown) + s->open_count,
+                                   s->slow_count > 0 || both >> 32 != 0 };
+  }
+  if (l->lcores > 1 && s->epoch != epoch)
     rn_load_read(l, slot, epoch);
   return (struct rn_load_calls){ s->open_count + s->others.open_count,
                                  s->slow_count > 0 || s->others.has_slow };
 }
 
-/* Checks that the shared counts are our own counts. RN_OK or RN_ERR_STATE. Slow. */
+/* Checks this lcore's counts, and its part of the sums. RN_OK or RN_ERR_STATE. Slow. */
 int rn_load_check(const struct rn_load *l);

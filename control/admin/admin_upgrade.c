@@ -12,7 +12,7 @@ static const char *busy_with(const struct rn_node *n) {
     return "another upgrade is under way";
   if (n->stopping)
     return "the node is ending";
-  if (n->state != RN_NODE_SERVING || n->parcel.places != 0)
+  if (n->state != RN_NODE_SERVING || n->parcel.places.count != 0)
     return "the node does not serve yet: try again";
   if (n->reload.client.done != NULL || n->reload.step != RN_RELOAD_IDLE || n->rotation.asked)
     return "a reload is under way, or a certificate or the secret is being renewed: try again";
@@ -53,7 +53,7 @@ static void answer_news(struct rn_admin_client *c, const struct rn_node *n) {
     rn_admin_error(c, why);
     return;
   }
-  const bool done = u->state == RN_UPGRADE_DONE && n->parcel.places == 0;
+  const bool done = u->state == RN_UPGRADE_DONE && n->parcel.places.count == 0;
   yyjson_mut_val *r;
   yyjson_mut_doc *doc = rn_status_answer(&r);
   yyjson_mut_obj_add_uint(doc, r, "number", u->number);

@@ -20,6 +20,8 @@
 #define SO_PEERPIDFD 77 /* Linux 6.5 */
 #endif
 
+static_assert(RN_ATTACH_APPS_MAX == 512, "as the refusals say");
+
 #define SILENCE_MS   5000u
 #define ASKS_PER_S   200u
 #define ASKS_BURST   1024u /* four times RN_ATTACH_METHODS_MAX */
@@ -92,6 +94,8 @@ void rn_app_release(struct rn_app *app) {
   struct rn_apps *a = app->apps;
   a->of[app->place] = NULL;
   rn_share_give(a->share, app->holder, 1);
+  if (a->share->held[app->holder] == 0)
+    rn_apps_close_bells(a, app->holder);
   a->node->stats.apps--;
   free_methods(app);
   app->apps = NULL;
@@ -326,12 +330,13 @@ struct rn_app *rn_app_inherit(struct rn_apps *a, uint32_t place, int fd) {
 static struct rn_app *place_for(struct rn_apps *a, const struct ucred *who, const char **why) {
   uint32_t place = 0;
   while (place < RN_ATTACH_APPS_MAX &&
-         (a->of[place] != NULL || (a->node->parcel.places >> place & 1) != 0))
+         (a->of[place] != NULL || rn_bitset_has(&a->node->parcel.places, place)))
     place++;
-  *why = "all places for applications on this node are in use";
+  *why = "a node has at most 512 threads or processes of applications attached";
   if (place == RN_ATTACH_APPS_MAX)
     return NULL;
-  *why = "this user has as many applications attached as one user may have";
+  *why = "this user has as many threads or processes attached as one user may have: 256, or fewer "
+         "while other users have many";
   if (!rn_share_may(a->share, holder_of(a, who->uid), 1))
     return NULL;
   *why = "the node is out of memory";
@@ -388,6 +393,8 @@ static void rn_apps_lost(struct rn_node *n) {
     else
       rn_app_release(app);
   }
+  for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) /* the next one may have other lcores */
+    rn_apps_close_bells(a, i);
 }
 
 static void rn_apps_second(struct rn_node *n, uint64_t now_ns) {
@@ -464,6 +471,8 @@ static void rn_apps_free(struct rn_node *n) {
     free_methods(app);
     free(app);
   }
+  for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++)
+    rn_apps_close_bells(a, i);
   close(a->fd);
   free(a->channel);
   free(a->share);

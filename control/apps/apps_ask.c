@@ -10,8 +10,6 @@
 #include "control/apps/apps_priv.h"
 #include "control/config/users.h"
 #include "sys/clock.h"
-#include "sys/event.h"
-#include "sys/memfd.h"
 #include "util/err.h"
 #include "util/text.h"
 #include "wire/describe.h"
@@ -76,27 +74,17 @@ static void on_hello(struct rn_app *app, const struct rn_attach_msg *m) {
     rn_app_begin(app);
 }
 
-static int make_fds(struct rn_app *app) {
-  const uint32_t lcores = app->apps->node->topo.lcore_count;
-  const struct rn_attach_size size = { lcores, { RN_APP_SLOTS, RN_APP_RING_BYTES } };
-  const size_t annex_bytes = app->version >= 3 ? sizeof(struct rn_annex) : 0;
-  int err = rn_sys_memfd("rpcnet-app", rn_attach_bytes(&size) + annex_bytes, &app->fds[0]);
-  app->fd_count = err == RN_OK;
-  if (err == RN_OK)
-    err = rn_sys_event_pair(&app->fds[1], &app->bell);
-  app->fd_count += err == RN_OK;
-  for (uint32_t i = 0; err == RN_OK && i < lcores; i++) {
-    err = rn_sys_event(&app->fds[app->fd_count]);
-    app->fd_count += err == RN_OK;
-  }
-  return err;
-}
-
 void rn_app_begin(struct rn_app *app) {
   struct rn_apps *a = app->apps;
   a->generation += a->generation == UINT32_MAX ? 2 : 1; /* 0: no application */
   app->generation = a->generation;
-  if (make_fds(app) != RN_OK) {
+  if (app->version < 7 && a->node->topo.lcore_count > RN_ANNEX_FIRST_LCORES) {
+    rn_app_end(app, true,
+               "this node has %u lcores, and a librpcnet-app before 0.1.3 works with at most %u",
+               a->node->topo.lcore_count, RN_ANNEX_FIRST_LCORES);
+    return;
+  }
+  if (rn_app_make_fds(app) != RN_OK) {
     rn_app_end(app, true, "the node has no memory or descriptors left for it");
     return;
   }
@@ -112,7 +100,8 @@ static void welcome(struct rn_app *app) {
                              .calls = app->calls,
                              .lcore_count = n->topo.lcore_count,
                              .slot_count = RN_APP_SLOTS,
-                             .bytes_cap = RN_APP_RING_BYTES,
+                             .bytes_cap = rn_app_size(app).ring.bytes_cap,
+                             .group = app->apps->bells[app->holder]->id,
                              .answer_max = n->cfg->rpc.max_response_bytes };
   char who[RN_APP_WHO_BYTES];
   snprintf(m.text, sizeof(m.text), "%s", n->cfg->node.name);
@@ -124,7 +113,8 @@ static void welcome(struct rn_app *app) {
   close(app->fds[1]); /* the lcores have their own copy */
   app->fds[1] = app->bell;
   app->bell = 0;
-  rn_app_answer(app, &m, app->fds, app->fd_count);
+  int fds[2 + RN_TOPO_LCORES_MAX];
+  rn_app_answer(app, &m, fds, rn_app_list_fds(app, fds));
   rn_app_close_fds(app);
   rn_app_listen(app, true);
 }

@@ -12,8 +12,8 @@
 #define RETRY_MS 2u
 #define JOB_NS   (5 * RN_NS_PER_S) /* longest wait for the answers to APPS */
 
-uint32_t rn_apps_all_lcores(const struct rn_apps *a) {
-  return UINT32_MAX >> (32 - a->node->topo.lcore_count);
+uint64_t rn_apps_all_lcores(const struct rn_apps *a) {
+  return UINT64_MAX >> (64 - a->node->topo.lcore_count);
 }
 
 /* ---- to the lcores ---- */
@@ -26,29 +26,29 @@ static int tell_one(const struct rn_app *app, uint32_t lcore_idx) {
   switch (app->step) {
   case RN_MSG_APP_OPEN: {
     const struct rn_msg_app_open open = { place, generation, app->calls, app->places };
-    return rn_node_try(n, lcore_idx, RN_MSG_APP_OPEN, &open, NULL, 0);
+    return rn_node_push(n, lcore_idx, RN_MSG_APP_OPEN, &open, NULL, 0);
   }
   case RN_MSG_APP_SERVE: {
     const struct rn_msg_app_serve serve = { place,         generation,      m->number,      m->kind,
                                             m->idempotent, m->group.number, m->group.places };
-    return rn_node_try(n, lcore_idx, RN_MSG_APP_SERVE, &serve, m->name, strlen(m->name));
+    return rn_node_push(n, lcore_idx, RN_MSG_APP_SERVE, &serve, m->name, strlen(m->name));
   }
   case RN_MSG_APP_FORGET: {
     const struct rn_msg_app_forget forget = { place, generation, m->number, app->pauses };
-    return rn_node_try(n, lcore_idx, RN_MSG_APP_FORGET, &forget, NULL, 0);
+    return rn_node_push(n, lcore_idx, RN_MSG_APP_FORGET, &forget, NULL, 0);
   }
   case RN_MSG_APP_LEAVE: {
     const struct rn_msg_app_leave leave = { place, generation, app->last_resort_ms };
-    return rn_node_try(n, lcore_idx, RN_MSG_APP_LEAVE, &leave, NULL, 0);
+    return rn_node_push(n, lcore_idx, RN_MSG_APP_LEAVE, &leave, NULL, 0);
   }
   default:
-    return rn_node_try(n, lcore_idx, (enum rn_msg_type)app->step, &who, NULL, 0);
+    return rn_node_push(n, lcore_idx, (enum rn_msg_type)app->step, &who, NULL, 0);
   }
 }
 
 static void tell_rest(struct rn_app *app) {
   for (uint32_t i = 0; i < app->apps->node->topo.lcore_count; i++) {
-    const uint32_t bit = 1u << i;
+    const uint64_t bit = UINT64_C(1) << i;
     if ((app->untold & bit) == 0 || tell_one(app, i) != RN_OK)
       continue;
     app->untold &= ~bit;
@@ -76,6 +76,8 @@ static void on_retry(uv_timer_t *t) {
     if (app->untold != 0)
       retry_later(a);
   }
+  for (uint32_t i = 0; i < a->node->topo.lcore_count; i++)
+    rn_node_wake(a->node, i);
 }
 
 void rn_app_tell(struct rn_app *app, enum rn_msg_type type) {
@@ -84,8 +86,8 @@ void rn_app_tell(struct rn_app *app, enum rn_msg_type type) {
   app->untold = type == RN_MSG_APP_CLOSE ? app->open_on : rn_apps_all_lcores(app->apps);
   app->unanswered = app->untold;
   tell_rest(app);
-  if (app->untold != 0)
-    retry_later(app->apps);
+  /* One wake-up of each lcore serves all threads that have asked in this turn of the loop. */
+  uv_timer_start(&app->apps->retry, on_retry, 0, 0);
 }
 
 bool rn_apps_ask_lcores(struct rn_apps *a) {
@@ -119,9 +121,10 @@ void rn_app_send_map(struct rn_app *app) {
                                    .app = app->place,
                                    .generation = app->generation,
                                    .version = app->version,
-                                   .size = { a->node->topo.lcore_count,
-                                             { RN_APP_SLOTS, RN_APP_RING_BYTES } } };
-  int err = rn_sys_send(a->node->apps_fd, &m, sizeof(m), app->fds, map ? app->fd_count : 0);
+                                   .size = rn_app_size(app),
+                                   .bells = map ? a->bells[app->holder]->id : 0 };
+  int fds[2 + RN_TOPO_LCORES_MAX];
+  int err = rn_sys_send(a->node->apps_fd, &m, sizeof(m), fds, map ? rn_app_list_fds(app, fds) : 0);
   app->unsent = err == RN_ERR_AGAIN;
   if (app->unsent)
     retry_later(a);
@@ -133,7 +136,8 @@ void rn_app_send_map(struct rn_app *app) {
 
 void rn_app_unmap(struct rn_app *app) {
   app->state = RN_APP_UNMAPPING;
-  app->step = app->untold = app->unanswered = 0;
+  app->step = 0;
+  app->untold = app->unanswered = 0;
   rn_app_send_map(app);
 }
 
@@ -239,7 +243,7 @@ static void on_taken_over(struct rn_apps *a) {
 
 /* ---- from the lcores ---- */
 
-static void on_done(struct rn_app *app, uint32_t bit, const struct rn_msg_app_done *m) {
+static void on_done(struct rn_app *app, uint64_t bit, const struct rn_msg_app_done *m) {
   const bool about_method = app->step == RN_MSG_APP_SERVE || app->step == RN_MSG_APP_FORGET;
   const uint32_t number = about_method ? app->method->number : RN_APP_OPENED;
   if ((!about_method && app->step != RN_MSG_APP_OPEN) || m->number != number ||
@@ -254,7 +258,7 @@ static void on_done(struct rn_app *app, uint32_t bit, const struct rn_msg_app_do
     rn_app_step_done(app);
 }
 
-static void on_idle(struct rn_app *app, uint32_t bit) {
+static void on_idle(struct rn_app *app, uint64_t bit) {
   if (app->step != RN_MSG_APP_LEAVE || (app->unanswered & ~app->untold & bit) == 0)
     return;
   app->unanswered &= ~bit;
@@ -262,7 +266,7 @@ static void on_idle(struct rn_app *app, uint32_t bit) {
     rn_app_step_done(app);
 }
 
-static void on_app_closed(struct rn_app *app, uint32_t bit, const struct rn_msg_app_closed *m) {
+static void on_app_closed(struct rn_app *app, uint64_t bit, const struct rn_msg_app_closed *m) {
   struct rn_apps *a = app->apps;
   if ((app->open_on & bit) == 0)
     return;
@@ -278,7 +282,7 @@ static void on_app_closed(struct rn_app *app, uint32_t bit, const struct rn_msg_
     a->ended[(app->ended - 1) % RN_APPS_ENDED_MAX].failed += m->calls;
 }
 
-static void on_apps_end(struct rn_apps *a, uint32_t bit, const struct rn_msg_apps_end *m) {
+static void on_apps_end(struct rn_apps *a, uint64_t bit, const struct rn_msg_apps_end *m) {
   if (m->job != a->job || (a->job_lcores & bit) == 0)
     return;
   a->next_waiting += m->waiting;
@@ -293,7 +297,7 @@ static void on_apps_end(struct rn_apps *a, uint32_t bit, const struct rn_msg_app
 
 void rn_apps_on_message(struct rn_node *n, uint32_t lcore_idx, const struct rn_msg *m) {
   struct rn_apps *a = n->apps;
-  const uint32_t bit = 1u << lcore_idx;
+  const uint64_t bit = UINT64_C(1) << lcore_idx;
   struct rn_app *app;
   if (a == NULL)
     return;

@@ -180,7 +180,7 @@ void rn_apps_unpack(struct rn_apps *a) {
   yyjson_val *attached = rn_parcel_get(p, "/apps/attached");
   for (size_t i = 0; i < p->app_count; i++) {
     yyjson_val *o = yyjson_arr_get(attached, i);
-    if ((p->places >> uint_in(o, "place") & 1) != 0)
+    if (rn_bitset_has(&p->places, (uint32_t)uint_in(o, "place")))
       unpack_app(a, o, p->app_fds[i]);
     else
       rn_parcel_hang_up(p->app_fds[i]);
@@ -188,5 +188,5 @@ void rn_apps_unpack(struct rn_apps *a) {
   if (a->node->adopted) /* replaces the parcel of the last process */
     rn_apps_deposit(a);
   p->app_count = 0;
-  p->places = 0;
+  p->places = (struct rn_bitset){ 0 };
 }

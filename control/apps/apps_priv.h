@@ -2,6 +2,7 @@
  *
  *   apps.c         connections, from accept() to the end of the attachment
  *   apps_ask.c     requests of the applications
+ *   apps_memory.c  the region of an attachment, and the bells that go with it
  *   apps_groups.c  numbers for groups of methods
  *   apps_lcores.c  messages to and from the lcores, and the thread that maps regions
  *   apps_parcel.c  attachments that outlast an upgrade or a crash of control
@@ -33,9 +34,7 @@
 #define RN_APPS_ENDED_MAX 32u        /* ended attachments that are remembered */
 #define RN_APP_OPENED     UINT32_MAX /* number in the APP_DONE that answers APP_OPEN */
 
-/* Size of each ring. */
-#define RN_APP_SLOTS      256u
-#define RN_APP_RING_BYTES (256u << 10)
+#define RN_APP_SLOTS 256u /* of each ring */
 /* Before version 3, a library has memory for one call for each slot, and frees calls late. */
 #define RN_APP_OLD_CALLS_MAX   (RN_APP_SLOTS / 2)
 #define RN_APP_USER_GROUPS_MAX (RN_ATTACH_GROUPS_MAX / 4 * 3)
@@ -99,9 +98,9 @@ struct rn_app {
   uint32_t places;         /* over all lcores; 0: not declared */
   uint32_t drain_ms;       /* 0: not declared */
   uint32_t last_resort_ms; /* as in its LEAVE */
-  /* Until WELCOME: the region, the lcores' end of the application's bell, and the bell of each
-   * lcore. A bell is a descriptor that wakes a thread. */
-  int fds[2 + RN_TOPO_LCORES_MAX];
+  /* Until WELCOME: the region, and the lcores' end of the application's bell. A bell is a
+   * descriptor that wakes a thread. */
+  int fds[2];
   int bell; /* the application's end of its bell, until WELCOME; 0: none */
   uint32_t fd_count;
   bool unsent; /* MAP or UNMAP is still to be sent: the channel was full */
@@ -109,9 +108,9 @@ struct rn_app {
   /* Only one message at a time, the "step", is on its way to the lcores. Until all lcores have
    * answered it, the application's requests are not read. Sets of lcores are bit masks. */
   uint32_t step;                /* enum rn_msg_type; 0: none */
-  uint32_t untold;              /* lcores whose ring was full */
-  uint32_t unanswered;          /* lcores that have not answered it */
-  uint32_t open_on;             /* lcores that know the attachment */
+  uint64_t untold;              /* lcores whose ring was full */
+  uint64_t unanswered;          /* lcores that have not answered it */
+  uint64_t open_on;             /* lcores that know the attachment */
   int step_status;              /* RN_OK, or an error that an lcore answered */
   struct rn_app_method *method; /* the method that step is about */
   bool undo;                    /* step takes back an APP_SERVE that not all lcores had room for */
@@ -131,6 +130,13 @@ struct rn_app_ended {
   char why[RN_APP_WHY_BYTES];
 };
 
+/* The bells of the lcores, which all attachments of one user share. */
+struct rn_app_bells {
+  uint32_t id; /* a new number for each such set, never 0 */
+  uint32_t count;
+  int fds[RN_TOPO_LCORES_MAX];
+};
+
 struct rn_apps {
   struct rn_node *node;
   uv_loop_t *loop;
@@ -139,7 +145,7 @@ struct rn_apps {
   uint32_t silence_ms; /* longest time from connecting to HELLO */
   uv_poll_t listener;
   uv_poll_t *channel; /* NULL: closed */
-  uv_timer_t retry;   /* runs while something is unsent or untold */
+  uv_timer_t retry;   /* runs while something is unsent or untold, or lcores have to be woken */
   uv_timer_t deposit;
   uint64_t deposit_ns; /* the time that the last parcel took to pack */
   bool deposit_is_due; /* rpcnetd's parcel is out of date */
@@ -148,10 +154,12 @@ struct rn_apps {
   uint32_t generation;
   uint32_t last_group; /* apps_groups.c */
   struct rn_app *of[RN_ATTACH_APPS_MAX];
-  struct rn_share *share;               /* of places, among users */
-  uint32_t holders[RN_ATTACH_APPS_MAX]; /* the user of each holder */
+  struct rn_share *share;                         /* of places, among users */
+  uint32_t holders[RN_ATTACH_APPS_MAX];           /* the user of each holder */
+  struct rn_app_bells *bells[RN_ATTACH_APPS_MAX]; /* of each holder; NULL: none yet */
 
-  uint32_t job, job_lcores; /* of the last APPS; lcores that have not sent APPS_END */
+  uint32_t job;        /* of the last APPS */
+  uint64_t job_lcores; /* that have not sent APPS_END */
   uint64_t job_ns, counted_ns;
   uint64_t waiting, next_waiting; /* calls that wait for an application */
   bool tagged;                    /* apps.tags are announced */
@@ -201,6 +209,15 @@ void rn_app_begin(struct rn_app *app);
 /* Call it when all lcores have answered app->step. */
 void rn_app_step_done(struct rn_app *app);
 
+/* ---- apps_memory.c ---- */
+
+struct rn_attach_size rn_app_size(const struct rn_app *app);
+/* Makes app->fds, and the bells of its user. RN_OK or RN_ERR_SYS. */
+int rn_app_make_fds(struct rn_app *app);
+/* Lists the descriptors of MAP and WELCOME, which stay open here. Returns their number. */
+uint32_t rn_app_list_fds(const struct rn_app *app, int out[2 + RN_TOPO_LCORES_MAX]);
+void rn_apps_close_bells(struct rn_apps *a, uint32_t holder);
+
 /* ---- apps_groups.c ---- */
 
 /* Finds or numbers the group of the method of a SERVE. RN_OK; RN_ERR_INVAL: its places are out of
@@ -218,7 +235,7 @@ void rn_app_send_map(struct rn_app *app);
 /* Asks the data plane to unmap the application's region. Call it when no lcore knows the attachment
  * any more. */
 void rn_app_unmap(struct rn_app *app);
-uint32_t rn_apps_all_lcores(const struct rn_apps *a);
+uint64_t rn_apps_all_lcores(const struct rn_apps *a);
 /* Asks every lcore to describe its applications (APPS). False: not possible now. */
 bool rn_apps_ask_lcores(struct rn_apps *a);
 

@@ -28,11 +28,12 @@
 #define UDP_BYTES  8
 #define PROTO_ICMP 1
 #define PROTO_UDP  17
-#define QUEUES_MAX 32 /* RN_CONFIG_LCORES_MAX */
+#define QUEUES_MAX 64 /* RN_CONFIG_LCORES_MAX */
 
 /* Set by the loader. Bit i of udp_ports: udp_port + i is ours. */
 const volatile __u64 udp_port, udp_ports;
-const volatile __u64 owned; /* port.mode is owned */
+const volatile __u64 far_first, far_count; /* util/sets/port_range.h */
+const volatile __u64 owned;                /* port.mode is owned */
 
 /* Control keeps this copy of the block list up to date. */
 struct {
@@ -119,8 +120,8 @@ static __always_inline struct rn_xdp_drops *drops_of(struct rn_xdp_page *page) {
 }
 
 static __always_inline bool is_our_port(const __u8 *udp) {
-  const __u64 at = (__u64)(udp[2] << 8 | udp[3]) - udp_port;
-  return at < 64 && (udp_ports >> at & 1) != 0;
+  const __u64 port = (__u64)(udp[2] << 8 | udp[3]), at = port - udp_port;
+  return (at < 64 && (udp_ports >> at & 1) != 0) || port - far_first < far_count;
 }
 
 static __always_inline bool is_plain_udp4(const __u8 *ip) {

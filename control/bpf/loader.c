@@ -54,14 +54,17 @@ static uint64_t our_code(void) {
 
 bool rn_bpf_is_old(const struct rn_bpf *b) { return b->inherited && b->code != our_code(); }
 
-static int load_programs(uint16_t udp_port, uint64_t udp_ports, bool for_socket, bool owned,
-                         struct rn_bpf *out, char *why, size_t why_bytes) {
+static int load_programs(uint16_t udp_port, uint64_t udp_ports, struct rn_port_range far,
+                         bool for_socket, bool owned, struct rn_bpf *out, char *why,
+                         size_t why_bytes) {
   libbpf_set_print(libbpf_line);
   struct rn_filter *s = rn_filter__open();
   if (s == NULL)
     return bpf_refuse(errno, "load", why, why_bytes);
   s->rodata->udp_port = udp_port;
   s->rodata->udp_ports = udp_ports;
+  s->rodata->far_first = far.first;
+  s->rodata->far_count = far.count;
   s->rodata->owned = owned;
   (void)bpf_program__set_autoload(s->progs.rn_filter, !for_socket);
   (void)bpf_program__set_autoload(s->progs.rn_socket, for_socket);
@@ -84,14 +87,14 @@ static int load_programs(uint16_t udp_port, uint64_t udp_ports, bool for_socket,
   return RN_OK;
 }
 
-int rn_bpf_load(uint16_t udp_port, uint64_t udp_ports, struct rn_bpf *out, char *why,
-                size_t why_bytes) {
-  return load_programs(udp_port, udp_ports, false, false, out, why, why_bytes);
+int rn_bpf_load(uint16_t udp_port, uint64_t udp_ports, struct rn_port_range far, struct rn_bpf *out,
+                char *why, size_t why_bytes) {
+  return load_programs(udp_port, udp_ports, far, false, false, out, why, why_bytes);
 }
 
-int rn_bpf_load_for_socket(uint16_t udp_port, uint64_t udp_ports, bool owned, struct rn_bpf *out,
-                           char *why, size_t why_bytes) {
-  return load_programs(udp_port, udp_ports, true, owned, out, why, why_bytes);
+int rn_bpf_load_for_socket(uint16_t udp_port, uint64_t udp_ports, struct rn_port_range far,
+                           bool owned, struct rn_bpf *out, char *why, size_t why_bytes) {
+  return load_programs(udp_port, udp_ports, far, true, owned, out, why, why_bytes);
 }
 
 static int refuse_other(unsigned int ifindex, const char *interface, char *why, size_t why_bytes) {

@@ -8,6 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "util/sets/port_range.h"
+
 struct rn_filter;
 
 enum rn_bpf_mode {
@@ -32,14 +34,14 @@ struct rn_bpf {
 
 /* Loads the program for these UDP ports: bit i of udp_ports stands for udp_port + i. RN_OK, and
  * *out is to be released; RN_ERR_REFUSED (BPF may not be loaded here) or RN_ERR_SYS, with why. */
-int rn_bpf_load(uint16_t udp_port, uint64_t udp_ports, struct rn_bpf *out, char *why,
-                size_t why_bytes);
+int rn_bpf_load(uint16_t udp_port, uint64_t udp_ports, struct rn_port_range far, struct rn_bpf *out,
+                char *why, size_t why_bytes);
 
 /* The same for the two programs that leave joined frames whole: a filter for packet sockets, and a
  * program for the interface's ingress. rn_bpf_attach attaches the second one, whatever the modes;
  * that needs Linux 6.6. owned: port.mode is owned. */
-int rn_bpf_load_for_socket(uint16_t udp_port, uint64_t udp_ports, bool owned, struct rn_bpf *out,
-                           char *why, size_t why_bytes);
+int rn_bpf_load_for_socket(uint16_t udp_port, uint64_t udp_ports, struct rn_port_range far,
+                           bool owned, struct rn_bpf *out, char *why, size_t why_bytes);
 
 /* Attaches it in the best of `modes` that works, in place of an earlier attachment. RN_OK;
  * RN_ERR_NOENT (no such interface), RN_ERR_REFUSED, RN_ERR_EXIST (another XDP program is there) or

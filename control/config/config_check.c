@@ -11,6 +11,7 @@
 #include "control/config/config_load.h"
 #include "control/config/config_value.h"
 #include "quic/quic.h"
+#include "util/sets/port_range.h"
 
 #define BUFFER_BYTES_MIN 2304u /* least size of an ordinary packet buffer */
 #define UNIX_PATH_MAX    107u  /* bytes of a unix socket's path */
@@ -19,7 +20,6 @@
  * answers arrive. With 16 ports and two lcores, the chance that no port reaches one of the lcores
  * is 1 in 30,000. */
 #define DIAL_PORTS_PER_LCORE 16u
-#define DIAL_PORTS_MAX       64u
 
 /* What `auto` stands for in limits.half_open and limits.signing_queue, at most. */
 #define HALF_OPEN_AUTO     1024u
@@ -308,16 +308,19 @@ static bool is_on_loopback(const struct rn_config_port *p) {
 static void check_dial_ports(struct rn_config_load *l) {
   struct rn_config_port *p = &l->cfg.port;
   const uint32_t room = 65536 - p->listen_port;
-  clash(l, p->dial_ports > room, RN_CONFIG_port_dial_ports, RN_CONFIG_port_listen_port,
-        "more ports than there are from port.listen_port to 65535");
+  const uint32_t lcores = l->cfg.lcores.count, most = rn_config_dial_ports_most(p);
+  clash(l, rn_near_ports(p->dial_ports) > room, RN_CONFIG_port_dial_ports,
+        RN_CONFIG_port_listen_port, "more ports than there are from port.listen_port to 65535");
+  clash(l, p->dial_ports > most, RN_CONFIG_port_dial_ports, RN_CONFIG_port_driver,
+        "more than 64 need the driver udp or af_packet, or nic in mode owned");
   if (p->dial_ports != 0)
     return;
-  p->dial_ports = l->cfg.director.enabled && !is_on_loopback(p)
-                      ? DIAL_PORTS_PER_LCORE * l->cfg.lcores.count
-                      : 1;
-  if (p->dial_ports > DIAL_PORTS_MAX)
-    p->dial_ports = DIAL_PORTS_MAX;
-  if (p->dial_ports > room)
+  const uint32_t each =
+      DIAL_PORTS_PER_LCORE * lcores > RN_NEAR_PORTS_MAX ? RN_NEAR_PORTS_MAX : DIAL_PORTS_PER_LCORE;
+  p->dial_ports = l->cfg.director.enabled && !is_on_loopback(p) ? each * lcores : 1;
+  if (p->dial_ports > most)
+    p->dial_ports = most;
+  if (rn_near_ports(p->dial_ports) > room)
     p->dial_ports = room;
 }
 

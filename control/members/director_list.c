@@ -203,7 +203,7 @@ void rn_director_list_make(struct rn_director_list *l, const struct rn_members *
   rn_director_list_resend(l);
 }
 
-void rn_director_list_resend(struct rn_director_list *l) { l->unsent = UINT32_MAX; }
+void rn_director_list_resend(struct rn_director_list *l) { l->unsent = UINT64_MAX; }
 
 bool rn_director_list_send(struct rn_director_list *l, struct rn_node *n) {
   const struct rn_msg_director_list m = { .left_out = l->left_out };
@@ -212,7 +212,7 @@ bool rn_director_list_send(struct rn_director_list *l, struct rn_node *n) {
     if ((l->unsent >> i & 1) == 0)
       continue;
     if (rn_node_try(n, i, RN_MSG_DIRECTOR_LIST, &m, l->bytes, l->len) == RN_OK)
-      l->unsent &= ~(1u << i);
+      l->unsent &= ~(UINT64_C(1) << i);
     else
       all = false;
   }

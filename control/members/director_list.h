@@ -33,7 +33,7 @@ struct rn_director_list {
   uint8_t bytes[RN_DIRECTOR_LIST_BYTES];
   size_t len;
   uint32_t left_out; /* directors of the group for which the list has no room */
-  uint32_t unsent;   /* the lcores that lack the list, a bit for each */
+  uint64_t unsent;   /* the lcores that lack the list, a bit for each */
 };
 
 /* For a director with this configuration. alone: the node's id if it has methods of its own; else

@@ -55,7 +55,7 @@ struct rn_membership {
   uint64_t said_alive;
   uint32_t said_len; /* our own entry, for the lcores */
   uint8_t said[RN_CLUSTER_SELF_MAX + 1];
-  uint32_t untold; /* lcores that have not got it yet, as bits */
+  uint64_t untold; /* lcores that have not got it yet, as bits */
   bool warned;     /* the log has said that any client can gossip */
   uv_idle_t idle;  /* runs while messages wait */
   struct rn_list waiting;
@@ -97,7 +97,7 @@ static bool is_serving(const struct rn_membership *g) { return g->node->state ==
 static void send_self(struct rn_membership *g) {
   const struct rn_msg_gossip_self m = { .alive = g->said_alive };
   for (uint32_t i = 0; is_serving(g) && i < g->node->topo.lcore_count; i++) {
-    const uint32_t bit = 1u << i;
+    const uint64_t bit = UINT64_C(1) << i;
     if ((g->untold & bit) != 0 &&
         rn_node_try(g->node, i, RN_MSG_GOSSIP_SELF, &m, g->said, g->said_len) == RN_OK)
       g->untold &= ~bit;
@@ -118,7 +118,7 @@ static void publish_self(struct rn_membership *g) {
     g->said_alive = alive;
     g->said_len = (uint32_t)w.len;
     memcpy(g->said, buf, w.len);
-    g->untold = UINT32_MAX;
+    g->untold = UINT64_MAX;
   }
   send_self(g);
 }

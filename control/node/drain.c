@@ -99,14 +99,14 @@ static void tell_lcores(struct rn_node *n) {
   const uint64_t took_ns = rn_sys_now_ns() - n->drain.since_ns, most_ns = n->drain.timeout_ns;
   const struct rn_msg_ctl_drain m = { .left_ns = most_ns > took_ns ? most_ns - took_ns : 0 };
   for (uint32_t i = 0; n->state != RN_NODE_NONE && i < n->topo.lcore_count; i++) {
-    const uint32_t bit = 1u << i;
+    const uint64_t bit = UINT64_C(1) << i;
     if ((n->drain.untold & bit) != 0 && rn_node_try(n, i, RN_MSG_CTL_DRAIN, &m, NULL, 0) == RN_OK)
       n->drain.untold &= ~bit;
   }
 }
 
 static void finish_calls(struct rn_node *n) {
-  n->drain.untold = UINT32_MAX;
+  n->drain.untold = UINT64_MAX;
   drain_enter(n, RN_DRAIN_FINISHING);
   n->drain.report_ns = n->drain.since_ns + REPORT_FIRST_NS;
   tell_lcores(n);

@@ -23,7 +23,7 @@ struct rn_drain {
   uint64_t needed_until_ns;
   uint64_t since_ns;  /* of the phase */
   uint64_t report_ns; /* FINISHING: when the log says next what the drain waits for */
-  uint32_t untold;    /* FINISHING: lcores that have not been told yet, as bits */
+  uint64_t untold;    /* FINISHING: lcores that have not been told yet, as bits */
 };
 
 /* Moves a drain on; its timer calls this. Without a drain it does nothing. */

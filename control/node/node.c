@@ -194,10 +194,11 @@ static int node_adopt(struct rn_node *n, const struct rn_parent_msg *hello, int 
 }
 
 void rn_node_say_hello(struct rn_node *n) {
-  const struct rn_msg_ctl_hello hello = { .pid = (uint32_t)getpid(), .apps = n->parcel.places };
+  const struct rn_msg_ctl_hello hello = { .pid = (uint32_t)getpid() };
   for (uint32_t i = 0; n->state == RN_NODE_STARTING && i < n->topo.lcore_count; i++) {
     if (!n->lcores[i].ready)
-      rn_node_send(n, i, RN_MSG_CTL_HELLO, &hello, NULL, 0);
+      rn_node_send(n, i, RN_MSG_CTL_HELLO, &hello, n->parcel.places.words,
+                   sizeof(n->parcel.places.words));
   }
 }
 
@@ -277,16 +278,25 @@ int rn_node_send(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, c
   return err;
 }
 
-int rn_node_try(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, const void *fixed,
-                const void *tail, size_t tail_bytes) {
+int rn_node_push(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, const void *fixed,
+                 const void *tail, size_t tail_bytes) {
+  const int err = rn_msg_push(&n->lcores[lcore_idx].to, type, fixed, tail, tail_bytes);
+  n->stats.ring_tx += err == RN_OK;
+  return err;
+}
+
+void rn_node_wake(struct rn_node *n, uint32_t lcore_idx) {
   struct rn_node_lcore *l = &n->lcores[lcore_idx];
-  int err = rn_msg_push(&l->to, type, fixed, tail, tail_bytes);
-  if (err != RN_OK)
-    return err;
-  n->stats.ring_tx++;
   if (rn_ring_must_wake(&l->to))
     rn_sys_event_ring(l->bell_fd);
-  return RN_OK;
+}
+
+int rn_node_try(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, const void *fixed,
+                const void *tail, size_t tail_bytes) {
+  const int err = rn_node_push(n, lcore_idx, type, fixed, tail, tail_bytes);
+  if (err == RN_OK)
+    rn_node_wake(n, lcore_idx);
+  return err;
 }
 
 static void on_address(struct rn_node *n, const struct rn_addr *addr) {

@@ -188,6 +188,11 @@ int rn_node_send(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, c
 int rn_node_try(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, const void *fixed,
                 const void *tail, size_t tail_bytes);
 
+/* The two halves of rn_node_try, for many messages with one wake-up. */
+int rn_node_push(struct rn_node *n, uint32_t lcore_idx, enum rn_msg_type type, const void *fixed,
+                 const void *tail, size_t tail_bytes);
+void rn_node_wake(struct rn_node *n, uint32_t lcore_idx);
+
 /* False if the data plane is an older build that does not have the metric rn_metric_descs[i]. */
 bool rn_node_has_metric(const struct rn_node *n, size_t i);
 

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -13,7 +14,64 @@
 
 #define PARCEL_VERSION 1u
 
-static_assert(RN_ATTACH_APPS_MAX <= RN_SYS_CHANNEL_FDS_MAX, "one message holds all connections");
+#define BAGS_MAX (RN_ATTACH_APPS_MAX / RN_SYS_CHANNEL_FDS_MAX)
+
+static_assert(RN_ATTACH_APPS_MAX <= RN_BITSET_MAX &&
+                  RN_ATTACH_APPS_MAX % RN_SYS_CHANNEL_FDS_MAX == 0,
+              "a parcel holds all connections");
+
+/* Makes a socket with one unread message, which has this byte and these descriptors. */
+static int put_bag(char byte, const int *fds, size_t count, int *out_fd) {
+  int pair[2];
+  if (rn_sys_channel(pair) != RN_OK)
+    return RN_ERR_SYS;
+  const int err = rn_sys_send(pair[0], &byte, 1, fds, count);
+  close(pair[0]);
+  if (err == RN_OK)
+    *out_fd = pair[1];
+  else
+    close(pair[1]);
+  return err;
+}
+
+static int put_connections(const struct rn_packing *p, int *out_fd) {
+  int bags[BAGS_MAX], err = RN_OK;
+  size_t count = 0;
+  if (p->app_count <= RN_SYS_CHANNEL_FDS_MAX)
+    return put_bag(0, p->app_fds, p->app_count, out_fd);
+  for (size_t at = 0; at < p->app_count && err == RN_OK; at += RN_SYS_CHANNEL_FDS_MAX) {
+    err = put_bag(0, p->app_fds + at, MIN(p->app_count - at, RN_SYS_CHANNEL_FDS_MAX), &bags[count]);
+    count += err == RN_OK;
+  }
+  if (err == RN_OK)
+    err = put_bag(1, bags, count, out_fd);
+  while (count > 0)
+    close(bags[--count]);
+  return err;
+}
+
+/* Adds the descriptors of a bag to p's. Returns its byte; 0 also if it cannot be read. */
+static char get_bag(int fd, struct rn_parcel *p) {
+  size_t len, count = RN_ATTACH_APPS_MAX - p->app_count;
+  char byte;
+  if (rn_sys_peek(fd, &byte, 1, &len, p->app_fds + p->app_count, &count) != RN_OK)
+    return 0;
+  p->app_count += count;
+  return byte;
+}
+
+static void get_connections(int fd, struct rn_parcel *p) {
+  int bags[BAGS_MAX];
+  if (get_bag(fd, p) != 1 || p->app_count > BAGS_MAX)
+    return;
+  const size_t count = p->app_count;
+  memcpy(bags, p->app_fds, count * sizeof(int));
+  p->app_count = 0;
+  for (size_t i = 0; i < count; i++) {
+    (void)get_bag(bags[i], p);
+    close(bags[i]);
+  }
+}
 
 static int put_json(const yyjson_mut_doc *doc, int *out_fd) {
   size_t len;
@@ -31,25 +89,21 @@ static int put_json(const yyjson_mut_doc *doc, int *out_fd) {
 
 int rn_parcel_pack_only(const struct rn_node *n, rn_parcel_packer *pack,
                         int out[RN_PARENT_PARCEL_FDS]) {
-  int pair[2];
   yyjson_mut_doc *doc = yyjson_mut_doc_new(NULL);
-  if (doc == NULL || rn_sys_channel(pair) != RN_OK) {
-    yyjson_mut_doc_free(doc);
+  if (doc == NULL)
     return RN_ERR_SYS;
-  }
   struct rn_packing p = { .doc = doc, .root = yyjson_mut_obj(doc) };
   yyjson_mut_doc_set_root(doc, p.root);
   yyjson_mut_obj_add_uint(doc, p.root, "version", PARCEL_VERSION);
   pack(n, &p);
-  int err = rn_sys_send(pair[0], "", 1, p.app_fds, p.app_count);
+  int bag = -1, err = put_connections(&p, &bag);
   if (err == RN_OK)
     err = put_json(doc, &out[0]);
   yyjson_mut_doc_free(doc);
-  close(pair[0]);
   if (err == RN_OK)
-    out[1] = pair[1];
-  else
-    close(pair[1]);
+    out[1] = bag;
+  else if (bag >= 0)
+    close(bag);
   return err == RN_OK ? RN_OK : RN_ERR_SYS;
 }
 
@@ -118,9 +172,10 @@ static bool find_places(struct rn_parcel *p) {
   size_t i, count;
   yyjson_arr_foreach(attached, i, count, app) {
     const uint64_t place = yyjson_get_uint(yyjson_obj_get(app, "place"));
-    p->places |= place < RN_ATTACH_APPS_MAX ? UINT64_C(1) << place : 0;
+    if (place < RN_ATTACH_APPS_MAX)
+      rn_bitset_add(&p->places, (uint32_t)place);
   }
-  return count == p->app_count && count == (size_t)__builtin_popcountll(p->places);
+  return count == p->app_count && count == p->places.count;
 }
 
 static void leave_out_outdated(struct rn_parcel *p) {
@@ -128,16 +183,13 @@ static void leave_out_outdated(struct rn_parcel *p) {
     yyjson_val *app = yyjson_arr_get(rn_parcel_get(p, "/apps/attached"), i);
     yyjson_val *revision = yyjson_obj_get(app, "revision"); /* earlier releases have none */
     if (revision != NULL && yyjson_get_int(revision) != rn_parcel_revision(p->app_fds[i]))
-      p->places &= ~(UINT64_C(1) << yyjson_get_uint(yyjson_obj_get(app, "place")));
+      rn_bitset_remove(&p->places, (uint32_t)yyjson_get_uint(yyjson_obj_get(app, "place")));
   }
 }
 
 int rn_parcel_open(const int fds[RN_PARENT_PARCEL_FDS], struct rn_parcel *out) {
-  struct rn_parcel p = { .doc = get_json(fds[0]), .app_count = RN_ATTACH_APPS_MAX };
-  size_t len;
-  char byte;
-  if (rn_sys_peek(fds[1], &byte, 1, &len, p.app_fds, &p.app_count) != RN_OK)
-    p.app_count = 0;
+  struct rn_parcel p = { .doc = get_json(fds[0]) };
+  get_connections(fds[1], &p);
   if (yyjson_get_uint(rn_parcel_get(&p, "/version")) != PARCEL_VERSION || !find_places(&p)) {
     rn_parcel_close(&p);
     return RN_ERR_CORRUPT;
@@ -150,7 +202,7 @@ int rn_parcel_open(const int fds[RN_PARENT_PARCEL_FDS], struct rn_parcel *out) {
 void rn_parcel_drop_apps(struct rn_parcel *p) {
   while (p->app_count > 0)
     rn_sys_close_untrusted(p->app_fds[--p->app_count]);
-  p->places = 0;
+  p->places = (struct rn_bitset){ 0 };
 }
 
 void rn_parcel_close(struct rn_parcel *p) {

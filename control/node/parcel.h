@@ -5,7 +5,8 @@
  * A parcel is two descriptors, which rpcnetd keeps and does not read:
  *
  *   a memfd with JSON   {"version": 1, "apps": {...}, "cluster": {...}}; unknown keys are skipped
- *   a socket            one unread message with the connections of the applications
+ *   a socket            one unread message with the connections of the applications. If they are
+ *                       too many for one, it has such sockets instead, and the byte 1
  *
  * Opening a parcel does not empty it. So if the new control fails, the old program gets the same
  * parcel. On the event loop. */
@@ -18,6 +19,7 @@
 
 #include "attach/map.h"
 #include "control/shared/parent_msg.h"
+#include "util/sets/bitset.h"
 #include "wire/tags.h"
 
 struct rn_node;
@@ -27,7 +29,7 @@ struct rn_parcel {
   yyjson_doc *doc;
   int app_fds[RN_ATTACH_APPS_MAX]; /* in the order of /apps/attached */
   size_t app_count;
-  uint64_t places; /* bit i: the attachment at place i is in the parcel */
+  struct rn_bitset places; /* of the attachments in the parcel */
 };
 
 /* A parcel while the features fill it. */

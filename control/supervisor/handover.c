@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -18,7 +19,7 @@
 #include "util/err.h"
 
 #define FIRST_LINE "rpcnetd-handover 1\n"
-#define TEXT_BYTES (1u << 18)
+#define TEXT_BYTES (1u << 20)
 #define NAME_BYTES 64u
 #define TAKEN      '#' /* replaces the first letter of a line that has been read */
 
@@ -207,8 +208,10 @@ static void walk_port(struct walk *w, struct rn_port_attach *a) {
   walk_bool(at(w, "port.has_xdp"), &g->has_xdp);
   walk_u32(at(w, "port.ifindex"), &a->ifindex);
   walk_u64(at(w, "port.udp_ports"), &a->udp_ports);
+  (void)walk_bytes(at(w, "port.far_ports"), &a->far_ports, sizeof(a->far_ports),
+                   sizeof(a->far_ports));
   (void)walk_bytes(at(w, "port.cores"), a->cores, sizeof(a->cores), sizeof(a->cores));
-  for (uint32_t i = 0; i < 2 * RN_PORT_GUARDS_MAX; i++)
+  for (uint32_t i = 0; i < 2 * MIN(RN_NEAR_PORTS_MAX + a->far_ports.count, RN_PORT_GUARDS_MAX); i++)
     walk_fd(at(w, "fd.guard.%u.%u", i / 2, i % 2), &a->guard_fds[i / 2][i % 2]);
   a->sockets.count =
       (uint32_t)number(at(w, "socket.count"), a->sockets.count, (uint64_t)RN_UDP_SOCKETS_MAX);

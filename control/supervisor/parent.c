@@ -188,7 +188,7 @@ struct rn_mandate rn_parent_mandate(const struct rn_config *cfg, struct rn_user 
                           .mode = cfg->port.mode,
                           .udp_ports = 1 };
   if (cfg->port.dial_ports > 1)
-    m.udp_ports = UINT64_MAX >> (64 - cfg->port.dial_ports);
+    m.udp_ports = UINT64_MAX >> (64 - rn_near_ports(cfg->port.dial_ports));
   rn_config_port_place(&cfg->port, m.place);
   return m;
 }
@@ -279,6 +279,7 @@ int rn_parent_start_dataplane(struct rn_parent *p, uint64_t now_ns) {
   rn_port_attach_follow(&p->port, &p->cfg);
   const enum rn_relay_reach reach = rn_parent_relay_prepare(p);
   m.udp_ports &= p->port.udp_ports;
+  m.far_ports = p->port.far_ports;
   rn_mandate_text(&m, mandate);
   snprintf(plugins, sizeof(plugins), "--plugins=%u:%u", RN_TOPO_FD_REGION + fds_before_plugins(p),
            p->plugins.count);

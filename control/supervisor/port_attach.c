@@ -4,6 +4,8 @@
 #include <net/if.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/resource.h>
 
 #include "control/host/check.h"
 #include "control/host/cores.h"
@@ -19,22 +21,69 @@ void rn_port_attach_init(struct rn_port_attach *a) {
   memset(a->cores, -1, sizeof(a->cores));
 }
 
-/* Takes port.listen_port + i. All lcores share the first port; a further one belongs to one
- * lcore. */
+/* Takes a near port, or from RN_NEAR_PORTS_MAX on a far one. All lcores share the first port; a
+ * further one belongs to one lcore. */
 static int bind_port(struct rn_port_attach *a, const struct rn_config *cfg, uint32_t i, char *why,
                      size_t why_bytes) {
-  const uint16_t udp_port = (uint16_t)(cfg->port.listen_port + i);
+  const uint16_t udp_port =
+      (uint16_t)(i < RN_NEAR_PORTS_MAX ? cfg->port.listen_port + i
+                                       : a->far_ports.first + i - RN_NEAR_PORTS_MAX);
   if (cfg->port.driver == RN_CONFIG_DRIVER_udp)
     return rn_udp_sockets_add(&a->sockets, &cfg->port, udp_port, i == 0 ? cfg->lcores.count : 1,
                               why, why_bytes);
   return rn_udp_guard_open(a->grant.interface, udp_port, a->guard_fds[i], why, why_bytes);
 }
 
+/* Returns how many of a->far_ports are free in a row. Unless that is all, it keeps none. */
+static uint32_t bind_far_ports(struct rn_port_attach *a, const struct rn_config *cfg) {
+  const uint32_t sockets = a->sockets.count;
+  char why[256];
+  uint32_t n = 0;
+  while (n < a->far_ports.count &&
+         bind_port(a, cfg, RN_NEAR_PORTS_MAX + n, why, sizeof(why)) == RN_OK)
+    n++;
+  if (n == a->far_ports.count)
+    return n;
+  for (uint32_t i = 0; i < n; i++)
+    rn_udp_guard_close(a->guard_fds[RN_NEAR_PORTS_MAX + i]);
+  rn_udp_sockets_close(&a->sockets, sockets);
+  return n;
+}
+
+/* A data plane is started with two copies of each descriptor, and applications need room too. */
+static bool has_descriptors_for(const struct rn_port_attach *a, uint32_t ports) {
+  struct rlimit l;
+  return getrlimit(RLIMIT_NOFILE, &l) == 0 &&
+         l.rlim_cur >= 2048 + (rlim_t)2 * ports * MAX(a->sockets.addrs, 1);
+}
+
+/* Chooses the first free range. binds false: the kernel does not see these ports. */
+static void take_far_ports(struct rn_port_attach *a, const struct rn_config *cfg, bool binds) {
+  const uint32_t count = cfg->port.dial_ports - rn_near_ports(cfg->port.dial_ports);
+  const uint32_t near = cfg->port.listen_port;
+  if (count == 0)
+    return;
+  const bool may = !binds || has_descriptors_for(a, count);
+  for (uint32_t first = RN_FAR_PORTS_FROM; may && first + count <= UINT16_MAX + 1; first++) {
+    if (near < first + count && first < near + RN_NEAR_PORTS_MAX)
+      continue;
+    a->far_ports = (struct rn_port_range){ (uint16_t)first, (uint16_t)count };
+    const uint32_t free = binds ? bind_far_ports(a, cfg) : count;
+    if (free == count)
+      return;
+    first += free;
+  }
+  a->far_ports.count = 0;
+  rn_warn("port.dial_ports: %s for %u more UDP ports from %u on, so calls may not reach all lcores "
+          "of the other side",
+          may ? "there is no free range" : "ulimit -n is too low", count, RN_FAR_PORTS_FROM);
+}
+
 /* The first port is required. Of the others, the node uses those that are free. */
 static int bind_ports(struct rn_port_attach *a, const struct rn_config *cfg) {
   char why[256];
   uint32_t pauses = 0;
-  for (uint32_t i = 0; i < cfg->port.dial_ports; i++) {
+  for (uint32_t i = 0; i < rn_near_ports(cfg->port.dial_ports); i++) {
     int err = bind_port(a, cfg, i, why, sizeof(why));
     while (i == 0 && err != RN_OK && err != RN_ERR_NOENT && rn_await_predecessor(&pauses))
       err = bind_port(a, cfg, i, why, sizeof(why));
@@ -62,7 +111,7 @@ static bool wants_zero_copy(const struct rn_config_port *port, const struct rn_c
 static bool attach_for_socket(struct rn_port_attach *a, const struct rn_config_port *port) {
   char why[256] = "it is older than 6.2";
   if (rn_sys_joins_datagrams() &&
-      rn_bpf_load_for_socket((uint16_t)port->listen_port, a->udp_ports,
+      rn_bpf_load_for_socket((uint16_t)port->listen_port, a->udp_ports, a->far_ports,
                              port->mode == RN_CONFIG_MODE_OWNED, &a->bpf, why,
                              sizeof(why)) == RN_OK &&
       rn_bpf_attach(&a->bpf, port->interface, RN_BPF_NATIVE, why, sizeof(why)) == RN_OK)
@@ -87,7 +136,8 @@ static int attach_bpf(struct rn_port_attach *a, const struct rn_config_port *por
   char why[256];
   int err = RN_OK;
   if (port->driver != RN_CONFIG_DRIVER_af_packet || !card->is_veth || !attach_for_socket(a, port)) {
-    err = rn_bpf_load((uint16_t)port->listen_port, a->udp_ports, &a->bpf, why, sizeof(why));
+    err = rn_bpf_load((uint16_t)port->listen_port, a->udp_ports, a->far_ports, &a->bpf, why,
+                      sizeof(why));
     if (err == RN_OK)
       err = rn_bpf_attach(&a->bpf, port->interface, modes, why, sizeof(why));
   }
@@ -153,10 +203,13 @@ int rn_port_attach(struct rn_port_attach *a, const struct rn_config *cfg) {
   } else if (err == RN_OK && !grant_members(&a->grant, cfg)) {
     err = RN_ERR_SYS;
   }
-  a->udp_ports = port->dial_ports > 1 ? UINT64_MAX >> (64 - port->dial_ports) : 1;
-  if (err == RN_OK && port->mode == RN_CONFIG_MODE_SHARED &&
-      (card.interface[0] != '\0' || card.kind == RN_CARD_SOCKETS))
+  a->udp_ports = port->dial_ports > 1 ? UINT64_MAX >> (64 - rn_near_ports(port->dial_ports)) : 1;
+  const bool binds = port->mode == RN_CONFIG_MODE_SHARED &&
+                     (card.interface[0] != '\0' || card.kind == RN_CARD_SOCKETS);
+  if (err == RN_OK && binds)
     err = bind_ports(a, cfg);
+  if (err == RN_OK)
+    take_far_ports(a, cfg, binds);
   if (err == RN_OK && card.kind == RN_CARD_INTERFACE && port->bpf != RN_CONFIG_BPF_OFF)
     err = attach_bpf(a, port, &card);
   if (err != RN_OK)
@@ -179,6 +232,10 @@ void rn_port_attach_follow(struct rn_port_attach *a, const struct rn_config *cfg
   unbind_ports(a);
   if (cfg->port.mode == RN_CONFIG_MODE_SHARED && bind_ports(a, cfg) != RN_OK)
     return;
+  if (cfg->port.mode == RN_CONFIG_MODE_SHARED && bind_far_ports(a, cfg) != a->far_ports.count) {
+    rn_error("port: a UDP port from %u on is taken by another program now", a->far_ports.first);
+    return;
+  }
   if (a->grant.has_xdp && rn_bpf_attach(&a->bpf, a->grant.interface, a->bpf.mode | RN_BPF_GENERIC,
                                         why, sizeof(why)) != RN_OK)
     rn_error("port: %s", why);

@@ -9,17 +9,19 @@
 #include "control/bpf/loader.h"
 #include "control/host/udp_sockets.h"
 #include "topo/grant.h"
+#include "util/sets/port_range.h"
 
-#define RN_PORT_GUARDS_MAX 64u /* port.dial_ports */
+#define RN_PORT_GUARDS_MAX (RN_NEAR_PORTS_MAX + RN_FAR_PORTS_MAX) /* port.dial_ports */
 
 struct rn_port_attach {
   struct rn_port_grant grant; /* its descriptors are those of bpf */
   struct rn_bpf bpf;
   unsigned int ifindex;                 /* of the interface that has the program and the guards */
-  int guard_fds[RN_PORT_GUARDS_MAX][2]; /* of each port from port.listen_port on; -1: none */
+  int guard_fds[RN_PORT_GUARDS_MAX][2]; /* of the near ports, and then the far ones; -1: none */
   uint64_t udp_ports;                   /* bit i: port.listen_port + i is ours */
-  struct rn_udp_sockets sockets;        /* of driver udp */
-  int32_t cores[RN_CONFIG_LCORES_MAX];  /* of each lcore, listed or chosen; -1: not pinned */
+  struct rn_port_range far_ports;
+  struct rn_udp_sockets sockets;       /* of driver udp */
+  int32_t cores[RN_CONFIG_LCORES_MAX]; /* of each lcore, listed or chosen; -1: not pinned */
 };
 
 void rn_port_attach_init(struct rn_port_attach *a);

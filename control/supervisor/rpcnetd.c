@@ -32,7 +32,7 @@
 #include "util/err.h"
 
 #define EXIT_CONFIG 2
-#define DESCRIPTORS 16384u
+#define DESCRIPTORS 65536u
 
 const char *argp_program_version = "rpcnetd " RN_VERSION;
 static const char doc[] =
@@ -136,7 +136,7 @@ static int listen_at(const char *path, int type, uint32_t gid, int *out_fd) {
   mode_t old = umask(0117); /* rw-rw---- from its first moment */
   bool ok = fd >= 0 && bind(fd, (struct sockaddr *)&a, sizeof(a)) == 0;
   umask(old);
-  if (ok && (gid == 0 || lchown(path, (uid_t)-1, gid) == 0) && listen(fd, 64) == 0) {
+  if (ok && (gid == 0 || lchown(path, (uid_t)-1, gid) == 0) && listen(fd, SOMAXCONN) == 0) {
     *out_fd = fd;
     return RN_OK;
   }
@@ -191,8 +191,8 @@ static int make_secret(const struct rn_parent *p) {
   return RN_ERR_CONFIG;
 }
 
-/* Raises the limit for the processes that we start: each application that attaches takes two
- * descriptors, and one for each lcore. */
+/* Raises the limit for the processes that we start: each attachment has a descriptor for each lcore
+ * on its way, and a director has a socket for each of its ports. */
 static void allow_descriptors(void) {
   struct rlimit l;
   if (getrlimit(RLIMIT_NOFILE, &l) != 0 || l.rlim_cur >= DESCRIPTORS)

@@ -18,6 +18,7 @@
 #include "config/routes.h"
 #include "topo/stats.h"
 #include "util/addr.h"
+#include "util/sets/port_range.h"
 
 #define RN_ETH_BYTES      14u
 #define RN_VLAN_BYTES     4u
@@ -56,6 +57,7 @@ struct rn_net_if {
   uint16_t mtu;       /* longest IP packet, bytes */
   uint16_t udp_port;  /* our first UDP port: the node listens on it */
   uint64_t udp_ports; /* bit i: udp_port + i is ours; bit 0 always is */
+  struct rn_port_range far_ports;
   bool owned; /* the addresses are ours alone: we answer ARP, NDP and echo. Else the kernel does */
   bool indexed; /* rn_net_index has filled in the last three fields */
   uint16_t addr_count;

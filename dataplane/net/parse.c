@@ -32,7 +32,7 @@ static bool is_blocked(const struct parse *p, uint8_t family, const uint8_t *src
 
 static bool is_our_port(const struct rn_net_if *nif, uint16_t port) {
   const uint16_t at = (uint16_t)(port - nif->udp_port);
-  return at < 64 && (nif->udp_ports >> at & 1) != 0;
+  return (at < 64 && (nif->udp_ports >> at & 1) != 0) || rn_port_range_has(nif->far_ports, port);
 }
 
 /* RFC 768. ip_len: bytes that IP carries for UDP. */

@@ -394,7 +394,10 @@ static uint8_t *reserve_in_arena(void *ctx, size_t cap) {
 /* -1: no socket has this address. */
 static int socket_of(const struct rn_link *l, const struct rn_addr *local) {
   const struct rn_port_sockets *all = l->sockets->all;
-  const uint8_t g = all->group_of[(uint16_t)(local->port - l->nif.udp_port) % RN_PORT_UDP_PORTS];
+  const uint32_t g =
+      rn_port_range_has(l->nif.far_ports, local->port)
+          ? all->near_groups + local->port - l->nif.far_ports.first
+          : all->group_of[(uint16_t)(local->port - l->nif.udp_port) % RN_NEAR_PORTS_MAX];
   const struct rn_port_socket *group = all->at[g != 0 ? g : l->queue];
   for (const struct rn_port_socket *s = group; s < group + all->addrs; s++) {
     if (s->local.port == local->port && (all->any_address || rn_addr_same_ip(&s->local, local)))
@@ -463,7 +466,7 @@ int link_sockets_source(struct rn_link *l, const struct rn_addr *peer, struct rn
 /* The lcore dials only from ports whose answers it reads. */
 static void adopt_addresses(struct rn_link *l, const struct rn_port_sockets *all) {
   l->nif.udp_ports = 0;
-  for (uint32_t g = l->queue; g < all->groups; g += l->port->queues)
+  for (uint32_t g = l->queue; g < all->near_groups; g += l->port->queues)
     l->nif.udp_ports |= UINT64_C(1) << (all->at[g][0].local.port - l->nif.udp_port);
   if (all->any_address)
     return;

@@ -77,40 +77,44 @@ enum rn_port_state rn_interface_state_of(const char interface[16], unsigned int 
  *
  * It also protects the ring: some kernels never fill it again after a joined frame of a protocol
  * that struct virtio_net_hdr does not know, such as SCTP. */
-static int filter(int fd, const struct rn_config_port *profile) {
+static int filter(int fd, const struct rn_config_port *profile, struct rn_port_range far) {
   const bool owned = profile->mode == RN_CONFIG_MODE_OWNED;
   const uint32_t first_port = owned ? 0 : profile->listen_port;
-  const uint32_t ports = owned ? 65536 : profile->dial_ports > 0 ? profile->dial_ports : 1;
+  const uint32_t ports = owned                     ? 65536
+                         : profile->dial_ports > 0 ? rn_near_ports(profile->dial_ports)
+                                                   : 1;
   const uint32_t icmp_mask = owned ? 0 : UINT16_MAX; /* of type and code */
   const struct sock_filter code[] = {
     /* 0 */ BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_PKTTYPE)),
-    /* 1 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PACKET_OUTGOING, 24, 0), /* drop */
+    /* 1 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PACKET_OUTGOING, 26, 0), /* drop */
     /* 2 */ BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 12),
-    /* 3 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_ARP, 21, 0), /* accept */
+    /* 3 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_ARP, 23, 0), /* accept */
     /* 4 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_IP6, 10, 0), /* to 15 */
-    /* 5 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_IP4, 0, 20), /* others: drop */
+    /* 5 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ETHERTYPE_IP4, 0, 22), /* others: drop */
     /* 6: IPv4 */ BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 23),
     /* 7 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_UDP, 4, 0),   /* to 12 */
-    /* 8 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_ICMP, 0, 17), /* others: drop */
+    /* 8 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_ICMP, 0, 19), /* others: drop */
     /* 9 */ BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 34),
     /* 10 */ BPF_STMT(BPF_ALU | BPF_AND | BPF_K, icmp_mask),
     /* 11: accept, others: drop */
-    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ICMP_TOO_BIG & icmp_mask, 13, 14),
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ICMP_TOO_BIG & icmp_mask, 15, 16),
     /* 12 */ BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 14),
     /* 13 */ BPF_STMT(BPF_LD | BPF_H | BPF_IND, 16),
     /* 14 */ BPF_STMT(BPF_JMP | BPF_JA, 8), /* to 23 */
     /* 15: IPv6 */ BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 20),
     /* 16 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_UDP, 5, 0),   /* to 22 */
-    /* 17 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_ICMP6, 7, 0), /* accept */
-    /* 18 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_HOPOPTS, 6, 0),  /* accept */
-    /* 19 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_ROUTING, 5, 0),  /* accept */
-    /* 20 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_FRAGMENT, 4, 0), /* accept */
-    /* 21 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_DSTOPTS, 3, 4),  /* accept, others: drop */
+    /* 17 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_ICMP6, 9, 0), /* accept */
+    /* 18 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_HOPOPTS, 8, 0),  /* accept */
+    /* 19 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_ROUTING, 7, 0),  /* accept */
+    /* 20 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_FRAGMENT, 6, 0), /* accept */
+    /* 21 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_DSTOPTS, 5, 6),  /* accept, others: drop */
     /* 22 */ BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 56),
     /* 23: the UDP port */ BPF_STMT(BPF_ALU | BPF_SUB | BPF_K, first_port),
-    /* 24 */ BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, ports, 1, 0),
-    /* 25: accept */ BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
-    /* 26: drop */ BPF_STMT(BPF_RET | BPF_K, 0),
+    /* 24 */ BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, ports, 0, 2),
+    /* 25 */ BPF_STMT(BPF_ALU | BPF_ADD | BPF_K, first_port - far.first),
+    /* 26 */ BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, far.count, 1, 0),
+    /* 27: accept */ BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+    /* 28: drop */ BPF_STMT(BPF_RET | BPF_K, 0),
   };
   const struct sock_fprog prog = { .len = sizeof(code) / sizeof(code[0]),
                                    .filter = (struct sock_filter *)code };
@@ -129,7 +133,7 @@ static bool attach_filter(int fd, const struct rn_port *p, const struct rn_port_
     rn_warn("%s: the kernel refuses the BPF program (%s): the lcores drop floods themselves",
             p->interface, strerror(errno));
   }
-  if (filter(fd, cfg->profile) != RN_OK)
+  if (filter(fd, cfg->profile, cfg->far_ports) != RN_OK)
     rn_warn("%s: the kernel refuses a socket filter (%s): the node has to read every frame of the "
             "interface, which takes more processor time",
             p->interface, strerror(errno));
@@ -157,7 +161,7 @@ static int take_all_frames(int fd, unsigned int ifindex) {
 /* Gives the group a program that chooses the socket: rn_port_queue_of for the UDP ports after the
  * first, and else a hash of the source address and the ports. The kernel takes its result modulo
  * the number of sockets, which are in the order of their making. */
-static int deal_ports(int fd, const struct rn_config_port *profile) {
+static int deal_ports(int fd, const struct rn_config_port *profile, struct rn_port_range far) {
   uint32_t seed;
   if (getrandom(&seed, sizeof(seed), 0) != (ssize_t)sizeof(seed))
     return RN_ERR_SYS;
@@ -187,7 +191,10 @@ static int deal_ports(int fd, const struct rn_config_port *profile) {
     /* The ports are in A and in M[0]. */
     BPF_STMT(BPF_ALU | BPF_AND | BPF_K, UINT16_MAX),
     BPF_STMT(BPF_ALU | BPF_SUB | BPF_K, profile->listen_port + 1),
-    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, profile->dial_ports - 1, 1, 0),
+    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, rn_near_ports(profile->dial_ports) - 1, 1, 0),
+    BPF_STMT(BPF_RET | BPF_A, 0),
+    BPF_STMT(BPF_ALU | BPF_ADD | BPF_K, profile->listen_port + 1 - far.first),
+    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, far.count, 1, 0),
     BPF_STMT(BPF_RET | BPF_A, 0),
     BPF_STMT(BPF_LD | BPF_MEM, 0),
     MIX,
@@ -210,7 +217,7 @@ static int join_group(int fd, const struct rn_port_config *cfg, int *group) {
   socklen_t len = sizeof(*group);
   if (setsockopt(fd, SOL_PACKET, PACKET_FANOUT, *group != 0 ? group : &first, sizeof(first)) != 0)
     return RN_ERR_SYS;
-  if (*group == 0 && cfg->deals_ports && deal_ports(fd, cfg->profile) != RN_OK)
+  if (*group == 0 && cfg->deals_ports && deal_ports(fd, cfg->profile, cfg->far_ports) != RN_OK)
     return RN_ERR_SYS;
   return getsockopt(fd, SOL_PACKET, PACKET_FANOUT, group, &len) == 0 ? RN_OK : RN_ERR_SYS;
 }

@@ -127,6 +127,7 @@ int rn_port_open(const struct rn_port_config *cfg, struct rn_port **out, char *w
   p->driver = driver;
   p->needs = drivers[cfg->profile->driver].needs;
   p->queues = cfg->queues;
+  p->far_ports = cfg->far_ports;
   for (uint32_t i = 0; i < RN_TOPO_LCORES_MAX; i++)
     p->fds[i] = -1;
   int err = driver->probe(cfg, &p->info, why, why_bytes);

@@ -18,6 +18,7 @@
 #include "topo/xstats.h"
 #include "util/err.h"
 #include "util/rss.h"
+#include "util/sets/port_range.h"
 
 /* A card that has a link, but sends nothing for this long, is lost. */
 #define RN_PORT_STUCK_NS UINT64_C(5000000000)
@@ -30,6 +31,7 @@ struct rn_port_config {
   const struct rn_config_port *profile; /* not needed after open */
   struct rn_port_grant grant;           /* its descriptors stay the caller's */
   uint64_t udp_ports;                   /* bit i: profile->listen_port + i is ours */
+  struct rn_port_range far_ports;
   /* These ports are so few that a hash may leave a queue without one. The driver should give each
    * queue one of them for every peer, if it can. */
   bool deals_ports;
@@ -72,7 +74,8 @@ struct rn_port {
   char interface[16];   /* the kernel's device; empty: there is none */
   unsigned int ifindex; /* of that device */
   uint16_t queues;
-  bool zero_copy; /* of af_xdp */
+  struct rn_port_range far_ports; /* where ports are dealt, the nth has queue n % queues */
+  bool zero_copy;                 /* of af_xdp */
   bool dealt; /* each UDP port after the first comes to its rn_port_queue_of, whatever the peer */
   /* The kernel or the device completes the UDP checksum of frames with RTE_MBUF_F_TX_UDP_CKSUM. */
   _Atomic bool makes_sums;

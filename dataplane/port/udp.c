@@ -22,7 +22,8 @@ static int probe(const struct rn_port_config *cfg, struct rn_port_info *out, cha
   const struct rn_config_port *profile = cfg->profile;
   const struct rn_port_grant *g = &cfg->grant;
   struct rn_port_info found = { .mtu = (uint16_t)(profile->mtu != 0 ? profile->mtu : MTU_MOST) };
-  if (g->udp_groups < cfg->queues || g->udp_groups > RN_GRANT_GROUPS_MAX || g->udp_addrs == 0 ||
+  if (g->udp_groups < (uint32_t)cfg->queues + cfg->far_ports.count ||
+      g->udp_groups > RN_GRANT_GROUPS_MAX || g->udp_addrs == 0 ||
       g->udp_addrs > RN_GRANT_ADDRS_MAX) {
     snprintf(why, why_bytes, "driver udp has not got its sockets from rpcnetd");
     return RN_ERR_NOENT;
@@ -56,11 +57,15 @@ static bool find_sockets(struct rn_port_sockets *all, const struct rn_port_confi
   int fd = cfg->grant.udp_fd;
   all->groups = cfg->grant.udp_groups;
   all->addrs = cfg->grant.udp_addrs;
+  all->near_groups = all->groups - cfg->far_ports.count;
   for (uint32_t g = 0; g < all->groups; g++) {
     for (uint32_t a = 0; a < all->addrs; a++, fd++)
       all->at[g][a] = (struct rn_port_socket){ .fd = fd, .local = rn_sys_udp_local(fd) };
     const uint32_t nth = all->at[g][0].local.port - cfg->profile->listen_port;
-    if (nth >= RN_PORT_UDP_PORTS || (nth == 0) != (g < cfg->queues)) {
+    if (g >= all->near_groups &&
+        all->at[g][0].local.port == cfg->far_ports.first + g - all->near_groups)
+      continue;
+    if (g >= all->near_groups || nth >= RN_NEAR_PORTS_MAX || (nth == 0) != (g < cfg->queues)) {
       errno = EINVAL;
       return false;
     }

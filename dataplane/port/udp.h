@@ -7,8 +7,6 @@
 #pragma once
 #include "dataplane/port/port.h"
 
-#define RN_PORT_UDP_PORTS 64u /* port.dial_ports */
-
 struct rn_port_socket {
   int fd;
   struct rn_addr local; /* as it is bound */
@@ -20,6 +18,7 @@ struct rn_port_sockets {
   bool any_address; /* each group is one socket, which has all addresses */
   unsigned int how; /* for rn_sys_udp_message */
   /* The group of port.listen_port + i; 0: there is none, or it is each queue's first one. */
-  uint8_t group_of[RN_PORT_UDP_PORTS];
+  uint8_t group_of[RN_NEAR_PORTS_MAX];
+  uint32_t near_groups; /* those of the far ports follow */
   struct rn_port_socket at[RN_GRANT_GROUPS_MAX][RN_GRANT_ADDRS_MAX];
 };

@@ -14,6 +14,7 @@
 #define DESCRIBED_ONCE 4u
 #define NO_JOB         UINT32_MAX
 #define LINGER_CALLS   4u
+#define ALWAYS_POLLED  4U /* so few attachments stay in apps.polled */
 #define LAST_TURNS     4u /* turns that are enough to empty a full ring */
 #define LINGER_NS      2000u
 #define ABANDONED_NS   (10 * RN_NS_PER_S) /* a handler has this long to notice a cancellation */
@@ -88,7 +89,7 @@ static void describe_on(struct apps *a) {
   if (a->job_next == NO_JOB)
     return;
   for (uint32_t n = 0; n < DESCRIBED_ONCE && a->job_next < RN_ATTACH_APPS_MAX; a->job_next++) {
-    if ((a->used >> a->job_next & 1) == 0)
+    if (!rn_bitset_has(&a->used, a->job_next))
       continue;
     if (!rn_control_has_room(control, 1))
       return;
@@ -111,7 +112,7 @@ static void let_go(struct apps *a, struct attached *app) {
     return;
   app->reads_up = false;
   app->has_place = false;
-  a->rings &= ~app_bit(app);
+  rn_bitset_remove(&a->rings, app->idx);
   rn_app_maps_give(a->maps, a->env->lcore_idx, app->idx);
 }
 
@@ -131,6 +132,7 @@ __attribute__((noinline)) void apps_end_attached(struct apps *a, struct attached
   if (app->state != APP_OPEN)
     return;
   app->state = APP_ENDING;
+  rn_bitset_add(&a->polled, app->idx);
   app->status = status;
   rn_admission_open(&a->admission, app->idx, false);
   apps_method_leave(a, app);
@@ -162,15 +164,20 @@ static bool end_on(struct apps *a, struct attached *app, uint32_t most) {
     apps_say(a,
              &(struct apps_say){ .type = RN_MSG_APP_CLOSED,
                                  .closed = { app->idx, app->generation, app->status, app->lost } });
-  a->used &= ~app_bit(app);
+  rn_bitset_remove(&a->used, app->idx);
+  rn_bitset_remove(&a->polled, app->idx);
   app->state = APP_NONE;
   return true;
 }
 
 /* Ends the attachments that a new control process does not know, and does not report their end. */
-static void forget_others(struct apps *a, uint64_t known) {
-  for (uint64_t left = a->used & ~known; left != 0; left &= left - 1) {
-    struct attached *app = &a->apps[__builtin_ctzll(left)];
+static void forget_others(struct apps *a, const struct rn_msg *hello) {
+  struct rn_bitset known = { 0 };
+  if (hello->tail_bytes == sizeof(known.words))
+    memcpy(known.words, hello->tail, sizeof(known.words));
+  const struct rn_bitset others = rn_bitset_select(&a->used, &known, false);
+  RN_BITSET_EACH (i, &others) {
+    struct attached *app = &a->apps[i];
     apps_end_attached(a, app, RN_OK);
     app->is_asked = false;
     app->status = RN_OK;
@@ -223,14 +230,15 @@ static int attach(struct apps *a, struct attached *app, const struct rn_msg_app_
   app->gives_back = r.version >= 3 && app->takes_context;
   apps_drain_reset(a, app);
   apps_queue_release(a, m->app);
-  rn_admission_runner(&a->admission, m->app,
-                      (struct rn_runner){ .open_most = m->calls,
+  rn_admission_thread(&a->admission, m->app,
+                      (struct rn_thread){ .open_most = m->calls,
                                           .easy = r.size.ring.slot_count / 2,
-                                          .places = m->places });
+                                          .slots = m->places });
   app->has_place = true;
   app->reads_up = true;
   app->state = APP_OPEN;
-  a->used |= app_bit(app);
+  rn_bitset_add(&a->used, app->idx);
+  rn_bitset_add(&a->polled, app->idx);
   return RN_OK;
 }
 
@@ -270,6 +278,7 @@ static int take_leave(struct apps *a, const struct rn_msg_app_leave *m) {
     return RN_OK;
   apps_drain_attached(a, app, m->last_resort_ms * RN_NS_PER_MS);
   app->says_idle = true;
+  rn_bitset_add(&a->polled, app->idx);
   return RN_OK;
 }
 
@@ -291,6 +300,7 @@ static int take_close(struct apps *a, const struct rn_msg_app_close *m) {
 static int take_apps(struct apps *a, const struct rn_msg_apps *m) {
   a->job = m->job;
   a->job_next = 0;
+  a->polled = a->used; /* once a second, in case one has written unasked */
   describe_on(a);
   return RN_OK;
 }
@@ -315,35 +325,35 @@ static int take_message(struct apps *a, const struct rn_msg *m) {
     apps_drain_node(a);
     return RN_OK;
   default: /* CTL_HELLO */
-    forget_others(a, m->ctl_hello.apps);
+    forget_others(a, m);
     return RN_OK;
   }
 }
 
 /* ---- turns ---- */
 
-/* Returns the attachments that the lcore has woken itself, a bit for each. */
-static uint64_t ring_bells(struct apps *a) {
-  uint64_t woken = 0;
-  for (uint64_t left = a->rings; left != 0; left &= left - 1) {
-    struct attached *app = &a->apps[__builtin_ctzll(left)];
-    if (!rn_ring_must_wake(&app->down))
+/* Leaves those attachments in a->rings that the lcore has woken itself. */
+static void ring_bells(struct apps *a) {
+  RN_BITSET_EACH (i, &a->rings) {
+    const bool must_wake = rn_ring_must_wake(&a->apps[i].down);
+    if (must_wake && rn_app_maps_wake(a->maps, i))
       continue;
-    if (rn_app_maps_wake(a->maps, app->idx))
-      woken |= app_bit(app);
-    else
-      a->stats.wakes_relayed++;
+    a->stats.wakes_relayed += must_wake;
+    rn_bitset_remove(&a->rings, i);
   }
-  a->rings = 0;
-  return woken;
 }
 
 /* The kernel may run an application on the lcore's core as soon as its bell rings. Its answers are
  * then there already, and go with this turn's send. Returns how many messages were read. */
 static uint32_t wake_and_read(struct apps *a) {
   uint32_t all = 0;
-  for (uint64_t left = ring_bells(a); left != 0; left &= left - 1) {
-    const uint32_t n = apps_read(a, &a->apps[__builtin_ctzll(left)]);
+  ring_bells(a);
+  if (a->rings.count == 0)
+    return 0;
+  const struct rn_bitset woken = a->rings;
+  a->rings = (struct rn_bitset){ 0 };
+  RN_BITSET_EACH (i, &woken) {
+    const uint32_t n = apps_read(a, &a->apps[i]);
     a->env->modules->awaits_process |= n == 0;
     all += n;
   }
@@ -386,6 +396,15 @@ static uint32_t linger(struct apps *a, struct attached *app) {
   return n;
 }
 
+/* Hundreds of threads may be attached, and most of them have no call of this lcore. */
+static void rest_if_idle(struct apps *a, struct attached *app) {
+  if (app->state != APP_OPEN || has_calls(app) || app->wants_room || app->says_idle ||
+      rn_ring_used(&app->down) > 0)
+    return;
+  look_if_stalled(a, app);
+  rn_bitset_remove(&a->polled, app->idx);
+}
+
 static uint32_t serve(struct apps *a, struct attached *app, bool look) {
   uint32_t work = app->reads_up ? apps_read(a, app) : 0;
   if (app->fresh > 0)
@@ -409,6 +428,8 @@ static uint32_t serve(struct apps *a, struct attached *app, bool look) {
     apps_say(a,
              &(struct apps_say){ .type = RN_MSG_APP_IDLE, .idle = { app->idx, app->generation } });
   }
+  if (work == 0 && a->used.count > ALWAYS_POLLED)
+    rest_if_idle(a, app);
   return work;
 }
 
@@ -417,8 +438,8 @@ static uint32_t serve(struct apps *a, struct attached *app, bool look) {
 static bool is_pending(const struct apps *a) {
   if (a->says_count > 0 || a->job_next != NO_JOB || a->admission.is_tight)
     return true;
-  for (uint64_t left = a->used; left != 0; left &= left - 1) {
-    const struct attached *app = &a->apps[__builtin_ctzll(left)];
+  RN_BITSET_EACH (i, &a->polled) {
+    const struct attached *app = &a->apps[i];
     if (!rn_list_empty(&app->due) || app->wants_room || !rn_list_empty(&app->ready) ||
         (app->is_stalled && a->waiting->used > 0))
       return true;
@@ -427,7 +448,8 @@ static bool is_pending(const struct apps *a) {
 }
 
 static void watch(struct apps *a) {
-  rn_modules_watch(a->env->modules, a, a->used != 0 || a->says_count > 0 || a->job_next != NO_JOB);
+  rn_modules_watch(a->env->modules, a,
+                   a->used.count != 0 || a->says_count > 0 || a->job_next != NO_JOB);
 }
 
 static uint32_t turn(void *self) {
@@ -437,21 +459,21 @@ static uint32_t turn(void *self) {
   uint32_t work = 0;
   if (look)
     a->looked_ns = apps_now(a);
-  for (uint64_t left = a->used; left != 0; left &= left - 1)
-    work += serve(a, &a->apps[__builtin_ctzll(left)], look);
+  RN_BITSET_EACH (i, &a->polled)
+    work += serve(a, &a->apps[i], look);
   if (work > 0)
     a->env->modules->awaits_process = false;
   if (rn_admission_is_due(&a->admission)) {
     apps_outliers_hear(a);
     work += rn_admission_feed(&a->admission);
   }
-  if (a->rings != 0)
+  if (a->rings.count != 0)
     work += wake_and_read(a);
   if (a->says_count > 0 || a->job_next != NO_JOB) {
     say_on(a);
     describe_on(a);
   }
-  if (a->used == 0)
+  if (a->used.count == 0)
     watch(a);
   return work;
 }
@@ -463,8 +485,8 @@ static void on_again(struct rn_timer *t) { (void)t; }
 
 static void awake(void *self, bool rang) {
   struct apps *a = self;
-  for (uint64_t left = a->used; left != 0; left &= left - 1) {
-    struct attached *app = &a->apps[__builtin_ctzll(left)];
+  RN_BITSET_EACH (i, &a->polled) {
+    struct attached *app = &a->apps[i];
     if (app->reads_up)
       rn_ring_awake(&app->up);
   }
@@ -474,16 +496,18 @@ static void awake(void *self, bool rang) {
 
 static int apps_sleep(void *self) {
   struct apps *a = self;
-  if (a->rings != 0)
-    (void)ring_bells(a);
-  if (!rn_places_sleep(&a->admission.places))
+  if (a->rings.count != 0) {
+    ring_bells(a);
+    a->rings = (struct rn_bitset){ 0 };
+  }
+  if (!rn_slots_sleep(&a->admission.slots))
     return -1;
   if (is_pending(a) && !rn_timer_is_set(&a->again)) {
     rn_wheel_set(a->wheel, &a->again, apps_now(a) + AGAIN_NS);
     return -1;
   }
-  for (uint64_t left = a->used; left != 0; left &= left - 1) {
-    struct attached *app = &a->apps[__builtin_ctzll(left)];
+  RN_BITSET_EACH (i, &a->polled) {
+    struct attached *app = &a->apps[i];
     if (app->state == APP_OPEN &&
         (a->env->modules->naps ? rn_ring_nap(&app->up) : rn_ring_sleep(&app->up)))
       continue;
@@ -516,7 +540,7 @@ static struct layout layout_of(const struct rn_topo *t) {
 
 static size_t log_at(const struct rn_topo *t) {
   return rn_round64(sizeof(struct rn_app_maps)) +
-         rn_round64(rn_places_shared_bytes(t->lcore_count, RN_ADMISSION_COUNTS));
+         rn_round64(apps_queue_shared_bytes(t->lcore_count));
 }
 
 static size_t horizons_at(const struct rn_topo *t) {
@@ -576,12 +600,12 @@ static void configure(void *self, const struct rn_module_env *env) {
 
 static void publish(void *self, struct rn_lcore_stats *out) {
   struct apps *a = self;
-  a->stats.attached = (uint64_t)__builtin_popcountll(a->used);
+  a->stats.attached = a->used.count;
   apps_queue_publish(a, out);
   a->stats.in_flight = a->stats.abandoned = 0;
-  for (uint64_t left = a->used; left != 0; left &= left - 1) {
-    a->stats.in_flight += a->apps[__builtin_ctzll(left)].in_flight;
-    a->stats.abandoned += a->apps[__builtin_ctzll(left)].abandoned;
+  RN_BITSET_EACH (i, &a->used) {
+    a->stats.in_flight += a->apps[i].in_flight;
+    a->stats.abandoned += a->apps[i].abandoned;
   }
   out->apps = a->stats;
 }

@@ -30,7 +30,7 @@ static inline struct app_call *app_call_new(struct app_method *m, struct rn_call
   c->rpc = rpc;
   c->method = m;
   m->calls++;
-  c->entry.desk = &m->desk;
+  c->entry.method = &m->wait;
   c->entry.w.client = rn_quic_conn_idx(rn_call_conn(rpc));
   c->entry.w.caller_key = rn_call_caller_key(rpc);
   rn_list_init(&c->node);
@@ -104,7 +104,7 @@ static bool retries(const struct apps *a, struct app_call *c) {
   if (c->retry.attempts == 0)
     c->retry.attempts = x.attempts;
   if (c->sent >= c->params_bytes) /* an application runs no call that it has only in part */
-    c->past = (c->method->idempotent & app_bit(c->app)) != 0 ? PAST_RAN_IDEMPOTENT : PAST_RAN;
+    c->past = rn_bitset_has(&c->method->idempotent, c->app->idx) ? PAST_RAN_IDEMPOTENT : PAST_RAN;
   c->needs_mark |= c->past == PAST_RAN_IDEMPOTENT && (x.traits & RN_TRAIT_REPEATS) == 0;
   const struct rn_retry_call call = {
     .can_resend = !c->entry.no_queue && c->method->state == METHOD_SERVED && c->is_kept &&
@@ -164,7 +164,7 @@ void apps_call_given_back(struct apps *a, struct app_call *c, bool may_have_run,
                           uint16_t text_bytes) {
   struct rn_call *rpc = c->rpc;
   /* A call that has not run uses no attempt, so it must not come to this attachment for ever. */
-  const bool still_serves = (c->method->desk.runners & app_bit(c->app)) != 0;
+  const bool still_serves = rn_bitset_has(&c->method->wait.threads, c->app->idx);
   if (rpc == NULL) {
     apps_call_free(a, c);
     return;
@@ -189,14 +189,16 @@ void apps_call_given_back(struct apps *a, struct app_call *c, bool may_have_run,
 /* Whether c needs a mark that the method's attachments lack. The last one's mark outlasts it. */
 static bool lacks_mark(const struct app_call *c) {
   const struct app_method *m = c->method;
-  return c->needs_mark && !m->handler.is_idempotent && (m->desk.runners & m->idempotent) == 0 &&
-         (m->desk.runners != 0 || !c->entry.no_queue ||
+  return c->needs_mark && !m->handler.is_idempotent &&
+         !rn_bitset_meets(&m->wait.threads, &m->idempotent) &&
+         (m->wait.threads.count != 0 || !c->entry.no_queue ||
           (rn_call_traits(c->rpc) & RN_TRAIT_LAST_RESORT) != 0);
 }
 
 static __attribute__((noinline)) void refuse_unmarked(struct apps *a, struct app_call *c) {
   struct rn_call *rpc = c->rpc;
-  if (c->method->desk.promised > 0) /* uses up its grant, whose slot would idle */
+  if (c->method->wait.promised > 0 ||
+      c->entry.ticket != 0) /* uses up its grant, whose slot would idle */
     (void)rn_admission_call(&a->admission, &c->entry);
   apps_call_free(a, c);
   rn_call_refuse_unmarked(rpc);
@@ -214,13 +216,15 @@ static void on_admit(struct rn_call *rpc, bool is_whole) {
   }
   struct rn_entry *e = &c->entry;
   e->is_stream = c->is_stream = m->handler.kind == RN_HANDLER_STREAMING;
-  e->no_queue = rn_call_may_turn_back(rpc);
+  const struct rn_context *x = rn_call_fields(rpc);
+  e->no_queue = (x->has & RN_HAS(NO_QUEUE)) != 0;
+  e->ticket = (uint32_t)x->ticket;
   e->w.since_ns = apps_now(a);
   e->w.deadline_ns = rn_call_limit_ns(rpc);
   const uint64_t deadline_ns = rn_call_deadline(rpc);
-  const uint8_t traits = rn_call_traits(rpc);
+  const uint8_t traits = x->traits;
   e->w.is_silent = deadline_ns == 0 || (traits & RN_TRAIT_UNNAMED) != 0;
-  e->w.waited_ms = e->w.is_silent ? rn_call_waited_ms(rpc) : 0;
+  e->w.waited_ms = e->w.is_silent ? x->waited_ms : 0;
   e->w.has_timer = deadline_ns != 0 && deadline_ns == e->w.deadline_ns;
   c->needs_mark = (traits & RN_TRAIT_IF_MARKED) != 0 && !c->is_stream;
   if (lacks_mark(c)) {
@@ -238,15 +242,16 @@ static void on_admit(struct rn_call *rpc, bool is_whole) {
     apps_queue_await_request(a, c);
 }
 
-static void on_claim(struct rn_call *rpc, const struct rn_handler *h, uint64_t age_ns,
+static void on_claim(struct rn_call *rpc, const struct rn_handler *h, const struct rn_claim *claim,
                      bool may_reserve) {
   struct apps *a = method_of(h)->apps;
   struct app_call *c = app_call_new(method_of(h), rpc);
   if (c != NULL) {
     c->entry.is_stream = h->kind == RN_HANDLER_STREAMING;
     c->entry.only_asks = !may_reserve;
+    c->entry.ticket = claim->ticket;
     if (c->method->state == METHOD_SERVED &&
-        rn_admission_claim(&a->admission, &c->entry, age_ns) == RN_WAITS)
+        rn_admission_claim(&a->admission, &c->entry, claim->age_ns) == RN_WAITS)
       return;
     apps_call_free(a, c);
   }

@@ -21,9 +21,7 @@ static uint64_t schema_in(const struct attached *app, const struct app_method *m
   if (h == NULL || h->request != apps_describe)
     return RN_SCHEMA_PLAIN;
   const struct app_method *describer = RN_LIST_ENTRY(h, struct app_method, handler);
-  return ((describer->desk.runners | describer->desk.leavers) & app_bit(app)) != 0
-             ? RN_SCHEMA_UNDESCRIBED
-             : RN_SCHEMA_PLAIN;
+  return rn_wait_method_knows(&describer->wait, app->idx) ? RN_SCHEMA_UNDESCRIBED : RN_SCHEMA_PLAIN;
 }
 
 bool apps_schema_fits(const struct attached *app, const struct app_call *c, uint64_t wanted) {
@@ -38,13 +36,14 @@ void apps_divert(struct apps *a, const struct attached *app, struct app_call *c)
   struct rn_call *rpc = c->rpc;
   const uint64_t own = c->method->schemas[app->idx], wanted = rn_rpc_schema(rpc);
   const bool is_unmarked = !apps_mark_fits(app, c);
-  uint64_t fitting = 0;
-  for (uint64_t left = c->method->desk.runners & ~app_bit(app); left != 0; left &= left - 1) {
-    const struct attached *other = &a->apps[__builtin_ctzll(left)];
-    if (apps_mark_fits(other, c) && (wanted == 0 || apps_schema_fits(other, c, wanted)))
-      fitting |= app_bit(other);
+  struct rn_bitset fitting = { 0 };
+  RN_BITSET_EACH (i, &c->method->wait.threads) {
+    const struct attached *other = &a->apps[i];
+    if (other != app && apps_mark_fits(other, c) &&
+        (wanted == 0 || apps_schema_fits(other, c, wanted)))
+      rn_bitset_add(&fitting, i);
   }
-  if (rn_admission_move(&a->admission, &c->entry, fitting)) {
+  if (rn_admission_move(&a->admission, &c->entry, &fitting)) {
     apps_queue_give(a, c);
     return;
   }
@@ -63,7 +62,7 @@ void apps_divert(struct apps *a, const struct attached *app, struct app_call *c)
 static struct app_method *served(const struct apps *a, const uint8_t *name, size_t len) {
   for (const struct rn_list *n = a->methods.next; n != &a->methods; n = n->next) {
     struct app_method *m = RN_LIST_ENTRY(n, struct app_method, node);
-    if (m->desk.runners != 0 && strlen(m->name) == len && memcmp(m->name, name, len) == 0)
+    if (m->wait.threads.count != 0 && strlen(m->name) == len && memcmp(m->name, name, len) == 0)
       return m;
   }
   return NULL;
@@ -73,8 +72,8 @@ static struct app_method *served(const struct apps *a, const uint8_t *name, size
 static struct rn_version nearest(struct app_method *m, const struct rn_call *rpc) {
   const uint64_t wanted = rn_rpc_schema(rpc);
   const struct attached *best = NULL;
-  for (uint64_t left = m->desk.runners; left != 0; left &= left - 1) {
-    const struct attached *app = &m->apps->apps[__builtin_ctzll(left)];
+  RN_BITSET_EACH (i, &m->wait.threads) {
+    const struct attached *app = &m->apps->apps[i];
     uint64_t *own = &m->schemas[app->idx];
     if (!rn_schema_is_hash(*own))
       *own = schema_in(app, m, rpc);
@@ -88,10 +87,11 @@ static struct rn_version nearest(struct app_method *m, const struct rn_call *rpc
 /* False: a process has left its version to its describer, or none has one. */
 static bool collect(const struct app_method *m, const struct app_method *describer,
                     struct rn_versions *out) {
-  for (uint64_t left = m->desk.runners; left != 0; left &= left - 1) {
-    const struct attached *app = &m->apps->apps[__builtin_ctzll(left)];
+  RN_BITSET_EACH (i, &m->wait.threads) {
+    const struct attached *app = &m->apps->apps[i];
     const struct rn_version d = description_in(app, m->name);
-    if (d.text != NULL ? !rn_versions_add(out, d) : (describer->desk.runners & app_bit(app)) != 0)
+    if (d.text != NULL ? !rn_versions_add(out, d)
+                       : rn_bitset_has(&describer->wait.threads, app->idx))
       return false;
   }
   return out->count > 0;
@@ -111,7 +111,7 @@ void apps_describe(struct rn_call *rpc, const uint8_t *name, size_t len) {
     rn_call_reply(rpc, d.text, d.len);
     return;
   }
-  if (m != NULL && (m->desk.runners & describer->desk.runners) == 0) {
+  if (m != NULL && !rn_bitset_meets(&m->wait.threads, &describer->wait.threads)) {
     rn_rpc_describe_plain(rpc);
     return;
   }

@@ -17,7 +17,7 @@ static inline int push_parts(struct apps *a, struct attached *app, enum rn_attac
     return RN_ERR_CLOSED;
   int err = rn_ring_push(&app->down, (uint16_t)type, parts, count);
   if (err == RN_OK) {
-    a->rings |= app_bit(app);
+    rn_bitset_add(&a->rings, app->idx);
     app->sent++;
     if (app->unread_ns == 0)
       app->unread_ns = apps_now(a);
@@ -42,7 +42,7 @@ int apps_push(struct apps *a, struct attached *app, enum rn_attach_down type,
 /* Whether c may lie in the ring behind a job that takes time. A drain should then give it back, for
  * which it has to be kept: by its dispatcher, or else here. */
 static bool may_come_back(const struct attached *app, const struct app_call *c) {
-  return c->entry.desk->overload.job_ns - 1 >= SLOW_JOB_NS && app->in_flight > 0 &&
+  return c->entry.method->overload.job_ns - 1 >= SLOW_JOB_NS && app->in_flight > 0 &&
          app->gives_back && !c->entry.no_queue && c->params_bytes <= app->piece;
 }
 
@@ -50,7 +50,7 @@ static bool may_come_back(const struct attached *app, const struct app_call *c) 
  * be sent again. */
 static int keep_params(const struct attached *app, struct app_call *c, bool is_whole) {
   const bool repeats = c->stays_kept =
-      (c->method->idempotent & app_bit(app)) != 0 || may_come_back(app, c);
+      rn_bitset_has(&c->method->idempotent, app->idx) || may_come_back(app, c);
   if (!repeats && is_whole)
     return RN_OK;
   return apps_call_keep(c) == RN_OK || is_whole ? RN_OK : RN_ERR_LIMIT;
@@ -147,6 +147,7 @@ __attribute__((flatten)) int apps_give(struct apps *a, struct attached *app, str
   c->app = app;
   c->entry.placed_ns = apps_now(a);
   rn_list_push_back(&app->calls, &c->node);
+  rn_bitset_add(&a->polled, app->idx);
   app->in_flight++;
   app->given++;
   app->fresh++;

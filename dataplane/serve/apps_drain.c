@@ -20,8 +20,8 @@ static void add_calls_of(const struct attached *app, struct rn_horizon *h) {
 
 static void add_calls(void *ctx, struct rn_horizon *h) {
   const struct apps *a = ctx;
-  for (uint64_t left = a->used; left != 0; left &= left - 1)
-    add_calls_of(&a->apps[__builtin_ctzll(left)], h);
+  RN_BITSET_EACH (i, &a->used)
+    add_calls_of(&a->apps[i], h);
 }
 
 /* The call after a grant would be refused, so its slot would idle until the grant expires. */
@@ -50,8 +50,8 @@ static void look(struct apps *a, struct attached *app) {
 
 static void on_look(struct rn_timer *t) {
   struct apps *a = RN_LIST_ENTRY(t, struct apps, look);
-  for (uint64_t left = a->used; left != 0; left &= left - 1) {
-    struct attached *app = &a->apps[__builtin_ctzll(left)];
+  RN_BITSET_EACH (i, &a->used) {
+    struct attached *app = &a->apps[i];
     if (app->state == APP_OPEN && app->last_resort.is_open)
       look(a, app);
   }
@@ -66,28 +66,29 @@ void apps_drain_attached(struct apps *a, struct attached *app, uint64_t left_ns)
 }
 
 /* A dispatcher may have another worker, and a client with a standby has another node. */
-uint64_t apps_drain_last_resorts(void *ctx, const struct rn_entry *e) {
+struct rn_bitset apps_drain_last_resorts(void *ctx, const struct rn_entry *e) {
   const struct apps *a = ctx;
   const struct app_call *c = RN_LIST_ENTRY(e, struct app_call, entry);
   struct rn_context x;
-  uint64_t admitting = 0;
+  struct rn_bitset admitting = { 0 };
   if (e->is_claim || (e->no_queue && !e->is_guest))
-    return 0;
+    return admitting;
   rn_call_context(c->rpc, &x);
-  for (uint64_t left = (x.has & RN_HAS(STANDBY)) == 0 ? e->desk->leavers : 0; left != 0;
-       left &= left - 1) {
-    const struct attached *app = &a->apps[__builtin_ctzll(left)];
+  if ((x.has & RN_HAS(STANDBY)) != 0)
+    return admitting;
+  RN_BITSET_EACH (i, &e->method->leavers) {
+    const struct attached *app = &a->apps[i];
     if (apps_mark_fits(app, c) &&
         rn_last_resort_admits(&app->last_resort, timing_of(c), (x.traits & RN_TRAIT_CHILD) != 0,
                               apps_now(a)))
-      admitting |= app_bit(app);
+      rn_bitset_add(&admitting, i);
   }
   return admitting;
 }
 
 void apps_drain_keep(struct apps *a, struct app_call *c) {
   c->entry.is_guest = true; /* the question is only about such calls */
-  if (c->method->desk.runners == 0 && apps_drain_last_resorts(a, &c->entry) == 0)
+  if (c->method->wait.threads.count == 0 && apps_drain_last_resorts(a, &c->entry).count == 0)
     c->entry.is_guest = false;
 }
 

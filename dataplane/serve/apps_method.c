@@ -20,9 +20,12 @@ static void on_gone(struct rn_timer *t);
 void apps_methods_init(struct apps *a) {
   rn_list_init(&a->methods);
   rn_list_init(&a->free_methods);
+}
 
-  for (uint32_t i = 0; i < APPS_METHODS; i++)
-    rn_list_push_back(&a->free_methods, &a->all_methods[i].node);
+static bool has_free_method(struct apps *a) {
+  if (rn_list_empty(&a->free_methods) && a->methods_touched < APPS_METHODS)
+    rn_list_push_back(&a->free_methods, &a->all_methods[a->methods_touched++].node);
+  return !rn_list_empty(&a->free_methods);
 }
 
 /* ---- life ---- */
@@ -66,7 +69,7 @@ static void set_state(struct app_method *m, enum app_method_state state) {
 
 static int make(struct apps *a, enum rn_handler_kind kind, const char *name,
                 struct app_method **out) {
-  if (rn_list_empty(&a->free_methods))
+  if (!has_free_method(a))
     return RN_ERR_LIMIT;
   struct app_method *m = RN_LIST_ENTRY(a->free_methods.next, struct app_method, node);
   struct rn_list node = m->node; /* stays in free_methods until the server has accepted m */
@@ -83,8 +86,8 @@ static int make(struct apps *a, enum rn_handler_kind kind, const char *name,
   set_state(m, METHOD_SERVED);
   rn_list_remove(&m->node);
   rn_list_push_back(&a->methods, &m->node);
-  rn_desk_init(&m->desk, &a->admission);
-  m->desk.method = (uint32_t)rn_siphash((const uint8_t[16]){ 0 }, name, strlen(name));
+  rn_wait_method_init(&m->wait, &a->admission);
+  m->wait.name_hash = (uint32_t)rn_siphash((const uint8_t[16]){ 0 }, name, strlen(name));
   rn_timer_init(&m->gone, on_gone);
   limit(m);
   *out = m;
@@ -131,7 +134,7 @@ static bool is_replaced(const struct app_method *m) {
   const size_t same = rn_is_describer(m->name, len) ? len - strlen(RN_DESCRIBE_METHOD) : len + 1;
   for (const struct rn_list *n = m->apps->methods.next; n != &m->apps->methods; n = n->next) {
     const struct app_method *other = RN_LIST_ENTRY(n, struct app_method, node);
-    if (other->desk.runners != 0 && strncmp(other->name, m->name, same) == 0)
+    if (other->wait.threads.count != 0 && strncmp(other->name, m->name, same) == 0)
       return true;
   }
   return false;
@@ -186,9 +189,10 @@ static bool group_ok(const struct rn_msg_app_serve *s) {
 /* If the table is full, ends the method that has been unserved longest, and has no calls. */
 static void make_room(struct apps *a) {
   struct app_method *oldest = NULL;
-  for (uint32_t i = 0; i < APPS_METHODS && rn_list_empty(&a->free_methods); i++) {
+  for (uint32_t i = 0; i < APPS_METHODS && !has_free_method(a); i++) {
     struct app_method *m = &a->all_methods[i];
-    if (m->desk.runners == 0 && m->calls == 0 && (oldest == NULL || m->gone_ns < oldest->gone_ns))
+    if (m->wait.threads.count == 0 && m->calls == 0 &&
+        (oldest == NULL || m->gone_ns < oldest->gone_ns))
       oldest = m;
   }
   if (oldest != NULL)
@@ -213,8 +217,8 @@ int apps_method_expect(struct apps *a, const struct rn_msg *msg) {
 
 /* While two versions serve a method, both must mark it. The last one's mark outlasts it. */
 static void update_mark(struct app_method *m) {
-  if (m->desk.runners != 0)
-    m->handler.is_idempotent = (m->desk.runners & ~m->idempotent) == 0;
+  if (m->wait.threads.count != 0)
+    m->handler.is_idempotent = rn_bitset_select(&m->wait.threads, &m->idempotent, false).count == 0;
 }
 
 int apps_method_serve(struct apps *a, const struct attached *app, const struct rn_msg *msg) {
@@ -232,19 +236,20 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
   if (m == NULL)
     make_room(a);
   int err = m != NULL ? RN_OK : make(a, kind, name, &m);
-  if (err == RN_OK && (m->desk.runners & app_bit(app)) != 0 && m->numbers[app->idx] == s->number)
-    rn_desk_forget(&m->desk, app->idx); /* a new control process repeats the request */
-  if (err == RN_OK && (m->desk.runners & app_bit(app)) != 0)
+  if (err == RN_OK && rn_bitset_has(&m->wait.threads, app->idx) &&
+      m->numbers[app->idx] == s->number)
+    rn_wait_method_forget(&m->wait, app->idx); /* a new control process repeats the request */
+  if (err == RN_OK && rn_bitset_has(&m->wait.threads, app->idx))
     err = RN_ERR_EXIST;
   if (err != RN_OK)
     return err;
   rn_wheel_cancel(a->wheel, &m->gone);
   set_state(m, METHOD_SERVED);
   m->handler.is_absent = false;
-  rn_desk_serve(&m->desk, app->idx, s->group, s->places);
+  rn_wait_method_serve(&m->wait, app->idx, s->group, s->places);
   apps_outliers_serves(a, app, m);
-  a->apps[app->idx].has_declared |= (m->desk.declared & app_bit(app)) != 0;
-  m->idempotent = s->idempotent ? m->idempotent | app_bit(app) : m->idempotent & ~app_bit(app);
+  a->apps[app->idx].has_declared |= rn_bitset_has(&m->wait.declared, app->idx);
+  rn_bitset_put(&m->idempotent, app->idx, s->idempotent != 0);
   update_mark(m);
   m->numbers[app->idx] = (uint16_t)s->number;
   m->schemas[app->idx] = 0;
@@ -256,26 +261,27 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
 /* When the last application of a method has ended, its calls wait for apps.grace. They also wait
  * while it drains, because its successor may start only afterwards. */
 static void leave(struct app_method *m, const struct attached *app) {
-  if (((m->desk.runners | m->desk.leavers) & app_bit(app)) == 0)
+  if (!rn_wait_method_knows(&m->wait, app->idx))
     return;
   if (app->state == APP_OPEN && app->is_leaving && !is_health_check(m))
-    rn_desk_retire(&m->desk, app->idx);
+    rn_wait_method_retire(&m->wait, app->idx);
   else
-    rn_desk_forget(&m->desk, app->idx);
+    rn_wait_method_forget(&m->wait, app->idx);
   update_mark(m);
   m->gone_ns = apps_now(m->apps);
-  if ((m->desk.runners | m->desk.leavers) == 0 && m->state == METHOD_SERVED)
+  if (m->wait.threads.count + m->wait.leavers.count == 0 && m->state == METHOD_SERVED)
     begin_grace(m);
 }
 
 int apps_method_forget(struct apps *a, const struct attached *app, uint32_t number, bool pauses) {
   for (struct rn_list *n = a->methods.next; n != &a->methods; n = n->next) {
     struct app_method *m = RN_LIST_ENTRY(n, struct app_method, node);
-    if ((m->desk.runners & app_bit(app)) == 0 || m->numbers[app->idx] != number)
+    if (!rn_bitset_has(&m->wait.threads, app->idx) || m->numbers[app->idx] != number)
       continue;
     leave(m, app);
-    m->handler.is_absent = m->desk.runners == 0;
-    if (m->desk.runners == 0 && !pauses) /* at once: the application is told that it is done */
+    m->handler.is_absent = m->wait.threads.count == 0;
+    if (m->wait.threads.count == 0 &&
+        !pauses) /* at once: the application is told that it is done */
       end_method(m, METHOD_UNKNOWN);
     return RN_OK;
   }

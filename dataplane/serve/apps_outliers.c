@@ -9,16 +9,13 @@
 #define LOOP_NS  UINT64_C(60000000000)
 #define TRIAL_NS UINT64_C(1000000000)
 
-static uint64_t bit_of(uint32_t idx) { return UINT64_C(1) << idx; }
-
 /* Ends the ejections that are over, and tells the admission which attachments to leave out. */
 static void survey(struct app_trouble *t) {
   struct app_method *m = t->method;
-  const uint64_t now_ns = apps_now(m->apps), before = m->desk.barred;
+  const uint64_t now_ns = apps_now(m->apps);
   uint64_t wake_ns = t->error_ns + KEPT_NS;
-  m->desk.barred = 0;
-  for (uint64_t left = m->desk.runners; left != 0; left &= left - 1) {
-    const uint32_t idx = (uint32_t)__builtin_ctzll(left);
+  struct rn_bitset barred = { 0 };
+  RN_BITSET_EACH (idx, &m->wait.threads) {
     struct rn_outlier *o = &t->of[idx].outlier;
     (void)rn_outlier_due(o, now_ns);
     if (o->probe_out && now_ns >= o->until_ns)
@@ -26,11 +23,11 @@ static void survey(struct app_trouble *t) {
     const uint64_t until_ns =
         rn_outlier_lets_in(o) ? rn_track_paused_until_ns(&t->of[idx]) : o->until_ns;
     if (until_ns > now_ns) {
-      m->desk.barred |= bit_of(idx);
+      rn_bitset_add(&barred, idx);
       wake_ns = until_ns < wake_ns ? until_ns : wake_ns;
     }
   }
-  m->apps->admission.places.is_due |= m->desk.barred != before;
+  rn_wait_method_bar(&m->wait, &barred);
   rn_wheel_set(m->apps->wheel, &t->timer, wake_ns);
 }
 
@@ -40,8 +37,7 @@ void apps_outliers_forget(struct app_method *m) {
   rn_wheel_cancel(m->apps->wheel, &m->trouble->timer);
   m->trouble->method = NULL;
   m->trouble = NULL;
-  m->desk.barred = 0;
-  m->apps->admission.places.is_due = true;
+  rn_wait_method_bar(&m->wait, &(struct rn_bitset){ 0 });
 }
 
 static void on_timer(struct rn_timer *timer) {
@@ -61,7 +57,7 @@ static void begin_trouble(struct apps *a, struct app_method *m) {
       t = at;
       break;
     }
-    if (at->method->desk.barred == 0 && (t == NULL || at->error_ns < t->error_ns))
+    if (at->method->wait.barred.count == 0 && (t == NULL || at->error_ns < t->error_ns))
       t = at;
   }
   if (t == NULL)
@@ -78,11 +74,11 @@ void apps_outliers_renew(struct app_method *m, uint32_t idx) {
 }
 
 static bool may_eject(const struct app_trouble *t, const struct rn_track *track) {
-  const uint64_t runners = t->method->desk.runners;
+  const struct rn_bitset *threads = &t->method->wait.threads;
   uint32_t out = 0;
-  for (uint64_t left = runners; left != 0; left &= left - 1)
-    out += t->of[__builtin_ctzll(left)].outlier.state != RN_OUTLIER_IN;
-  return rn_track_may_eject(track, out, (uint32_t)__builtin_popcountll(runners));
+  RN_BITSET_EACH (i, threads)
+    out += t->of[i].outlier.state != RN_OUTLIER_IN;
+  return rn_track_may_eject(track, out, threads->count);
 }
 
 static enum rn_track_change change_of(const struct app_trouble *t, struct rn_track *track,
@@ -123,12 +119,12 @@ static void count(struct apps *a, struct app_method *m, const struct rn_outcome 
   if (change != RN_TRACK_SAME)
     rn_track_renew(track, t->all);
   a->stats.ejected += change == RN_TRACK_EJECT;
-  if (failed || m->desk.barred != 0)
+  if (failed || m->wait.barred.count != 0)
     survey(t);
 }
 
 static uint64_t key_of(const struct app_method *m) {
-  return (uint64_t)m->desk.method << 1U | (m->handler.kind == RN_HANDLER_STREAMING);
+  return (uint64_t)m->wait.name_hash << 1U | (m->handler.kind == RN_HANDLER_STREAMING);
 }
 
 void apps_outliers_hear(struct apps *a) {
@@ -137,7 +133,7 @@ void apps_outliers_hear(struct apps *a) {
       continue;
     for (struct rn_list *n = a->methods.next; n != &a->methods; n = n->next) {
       struct app_method *m = RN_LIST_ENTRY(n, struct app_method, node);
-      if (key_of(m) == o.method && (m->desk.runners & bit_of(o.scope)) != 0)
+      if (key_of(m) == o.method && rn_bitset_has(&m->wait.threads, o.scope))
         count(a, m, &o);
     }
   }
@@ -155,7 +151,7 @@ void apps_outliers_given(struct app_call *c) {
 }
 
 void apps_outliers_ended(struct apps *a, struct app_call *c, bool failed) {
-  const uint64_t runners = c->method->desk.runners;
+  const struct rn_bitset *threads = &c->method->wait.threads;
   const struct rn_outcome o = { .method = key_of(c->method),
                                 .peer = c->app->generation,
                                 .begin_ns = c->entry.placed_ns,
@@ -163,8 +159,8 @@ void apps_outliers_ended(struct apps *a, struct app_call *c, bool failed) {
                                 .scope = (uint16_t)c->app->idx,
                                 .kind = failed,
                                 .was_probe = c->is_probe };
-  if ((!failed && c->method->trouble == NULL) || (runners & (runners - 1)) == 0 ||
-      (runners & app_bit(c->app)) == 0) /* it has no peers */
+  if ((!failed && c->method->trouble == NULL) || threads->count < 2 ||
+      !rn_bitset_has(threads, c->app->idx)) /* it has no peers */
     return;
   c->is_probe = false;
   apps_outliers_hear(a);
@@ -188,7 +184,7 @@ void apps_outliers_crashed(struct apps *a, const struct attached *app) {
     return;
   for (struct rn_list *n = a->methods.next; n != &a->methods; n = n->next) {
     struct app_method *m = RN_LIST_ENTRY(n, struct app_method, node);
-    if ((m->desk.runners & app_bit(app)) != 0)
+    if (rn_bitset_has(&m->wait.threads, app->idx))
       m->loops_until_ns = apps_now(a) + LOOP_NS;
   }
 }

@@ -40,6 +40,7 @@
 #include "wait/admission.h"
 #include "wait/outcomes.h"
 #include "wait/retry.h"
+#include "wire/claim.h"
 #include "wire/reason.h"
 
 #define APPS_METHODS     512u   /* most of the METHODS of setup.c */
@@ -65,16 +66,16 @@ enum app_method_state {
 struct app_method {
   struct rn_handler handler; /* the server's; its name is `name` */
   struct apps *apps;
-  uint64_t idempotent;         /* attachments for which it is idempotent */
   struct app_trouble *trouble; /* NULL: it has had no error lately */
 
   struct rn_list node;                  /* apps.methods; free ones: apps.free_methods */
-  struct rn_desk desk;                  /* which attachments serve it, and what waits for them */
+  struct rn_wait_method wait;           /* which attachments serve it, and what waits for them */
   struct rn_timer gone;                 /* runs while no attachment serves it */
   uint64_t gone_ns;                     /* since when */
   uint64_t loops_until_ns;              /* until then, its new attachments begin with a trial */
   uint32_t calls;                       /* calls that use the handler */
   uint8_t state;                        /* enum app_method_state */
+  struct rn_bitset idempotent;          /* attachments for which it is idempotent */
   uint16_t numbers[RN_ATTACH_APPS_MAX]; /* the attachments' numbers for it, by place */
   char name[RN_MSG_APP_SERVE_TAIL_MAX + 1];
   uint64_t schemas[RN_ATTACH_APPS_MAX]; /* by place, as apps_schema_fits last found; 0: not yet */
@@ -196,7 +197,7 @@ struct app_call {
 
 /* ---- the module's object ---- */
 
-#define APPS_SAYS 1024u
+#define APPS_SAYS (4 * RN_ATTACH_APPS_MAX)
 
 /* A message that waits for room in the ring to control. */
 struct apps_say {
@@ -220,8 +221,9 @@ struct apps {
   struct rn_share *waiting; /* by connection */
   /* Streaming calls that attachments have, by place and connection: apps_streams. */
   uint32_t *streams;
-  uint64_t used;           /* places with an attachment, in any state */
-  uint64_t rings;          /* attachments that got messages since their bells were last checked */
+  struct rn_bitset used;   /* places with an attachment, in any state */
+  struct rn_bitset polled; /* of these: those whose rings are read in each turn */
+  struct rn_bitset rings;  /* attachments that got messages since their bells were last checked */
   uint64_t looked_ns;      /* when attachments were last checked for stalls */
   uint64_t method_gone_ns; /* time of the last turn in which on_gone ended a method */
   uint64_t counted_ns;     /* when the places were last counted */
@@ -231,6 +233,7 @@ struct apps {
   struct rn_timer look;    /* at the attachments that are a last resort */
   struct apps_horizons *horizons; /* shared; one for each lcore */
   struct rn_list methods, free_methods;
+  uint32_t methods_touched; /* of all_methods; the others take no memory yet */
   bool is_draining;
   uint32_t says_first, says_count;
   uint32_t job; /* control's number for the list of attachments that it asked for */
@@ -263,10 +266,9 @@ static inline uint32_t *apps_streams(const struct apps *a, const struct attached
   return &a->streams[(size_t)app->idx * a->env->topo->config.limits.connections + conn];
 }
 static inline uint64_t apps_now(const struct apps *a) { return rn_wheel_now(a->wheel); }
-static inline uint64_t app_bit(const struct attached *app) { return UINT64_C(1) << app->idx; }
 /* Whether the attachment's handler has the idempotent mark, if c needs it. */
 static inline bool apps_mark_fits(const struct attached *app, const struct app_call *c) {
-  return !c->needs_mark || (c->method->idempotent & app_bit(app)) != 0;
+  return !c->needs_mark || rn_bitset_has(&c->method->idempotent, app->idx);
 }
 
 /* apps.c */
@@ -317,8 +319,9 @@ void apps_call_free(struct apps *a, struct app_call *c);
 int apps_call_keep(struct app_call *c);
 
 /* apps_queue.c */
-/* places: as in struct rn_admission_params. */
-void apps_queue_init(struct apps *a, void *places);
+/* shared: zeroed memory of all lcores. */
+size_t apps_queue_shared_bytes(uint32_t lcores);
+void apps_queue_init(struct apps *a, void *shared);
 /* c has a place, and its request. Gives it to its attachment, now or when the ring has room. It is
  * refused only if its params are not kept yet, and cannot be. */
 void apps_queue_give(struct apps *a, struct app_call *c);
@@ -425,4 +428,4 @@ void apps_drain_attached(struct apps *a, struct attached *app, uint64_t left_ns)
 /* A director has no other worker for c. So c may wait here, if a service will take it. */
 void apps_drain_keep(struct apps *a, struct app_call *c);
 /* rn_admission_ops.last_resorts */
-uint64_t apps_drain_last_resorts(void *ctx, const struct rn_entry *e);
+struct rn_bitset apps_drain_last_resorts(void *ctx, const struct rn_entry *e);

@@ -1,5 +1,5 @@
 /* dataplane/serve/apps_queue.c: carries out what wait/admission.h decides: calls wait, start or are
- * refused, and claims are granted. An attachment is a runner there, and a method has a desk. */
+ * refused, and claims are granted. An attachment is a thread there. */
 #include "dataplane/serve/apps_priv.h"
 #include "util/err.h"
 #include "wire/rpc.h"
@@ -8,7 +8,7 @@
 #define WITHHELD_NS  UINT64_C(1000000000)
 #define COUNT_NS     UINT64_C(50000000) /* between two counts of the places, for the metrics */
 
-static_assert(RN_ATTACH_APPS_MAX <= RN_RUNNERS && RN_ATTACH_GROUPS_MAX < RN_GROUPS,
+static_assert(RN_ATTACH_APPS_MAX <= RN_THREADS && RN_ATTACH_GROUPS_MAX < RN_GROUPS,
               "each has a count");
 static_assert(RN_ATTACH_GROUP_FREE == RN_GROUP_FREE, "passed on as it is");
 
@@ -17,7 +17,7 @@ static struct app_call *call_at(const struct rn_entry *e) {
 }
 
 struct app_call *apps_queue_first(const struct app_method *m) {
-  const struct rn_entry *e = rn_desk_first(&m->desk);
+  const struct rn_entry *e = rn_wait_method_first(&m->wait);
   return e != NULL ? call_at(e) : NULL;
 }
 
@@ -37,13 +37,14 @@ void apps_queue_watch(struct apps *a) {
 void apps_queue_await_request(struct apps *a, struct app_call *c) {
   /* A director will send more than it keeps. ATTEMPTS says that an earlier hop keeps it all. */
   c->entry.no_queue &= context_has(c, RN_HAS(ATTEMPTS));
-  rn_list_push_back(&a->apps[c->entry.runner].coming, &c->node);
+  rn_list_push_back(&a->apps[c->entry.thread].coming, &c->node);
   apps_queue_watch(a);
 }
 
 static __attribute__((noinline)) void await_ring(struct apps *a, struct attached *app,
                                                  struct app_call *c) {
   c->entry.no_queue &= !c->is_stream; /* it gets credit from now on */
+  rn_bitset_add(&a->polled, app->idx);
   if (apps_call_keep(c) == RN_OK)
     rn_list_push_back(&app->ready, &c->node);
   else
@@ -51,7 +52,7 @@ static __attribute__((noinline)) void await_ring(struct apps *a, struct attached
 }
 
 void apps_queue_give(struct apps *a, struct app_call *c) {
-  struct attached *app = &a->apps[c->entry.runner];
+  struct attached *app = &a->apps[c->entry.thread];
   if (!rn_list_empty(&app->ready) || apps_give(a, app, c) != RN_OK)
     await_ring(a, app, c);
 }
@@ -92,9 +93,9 @@ static void end_slow(struct apps *a, struct rn_list *calls) {
 
 static void on_slow(struct rn_timer *t) {
   struct apps *a = RN_LIST_ENTRY(t, struct apps, slow);
-  for (uint64_t left = a->used; left != 0; left &= left - 1) {
-    struct attached *app = &a->apps[__builtin_ctzll(left)];
-    if (a->admission.runners[app->idx].open > 0)
+  RN_BITSET_EACH (i, &a->used) {
+    struct attached *app = &a->apps[i];
+    if (a->admission.threads[app->idx].open > 0)
       apps_queue_watch(a);
     if (app->has_declared || a->waiting->used > 0) {
       end_slow(a, &app->coming);
@@ -105,23 +106,23 @@ static void on_slow(struct rn_timer *t) {
 
 void apps_queue_withhold(struct apps *a, struct app_call *c) {
   struct rn_entry *e = &c->entry;
-  a->withheld[e->runner] += e->has_place;
+  a->withheld[e->thread] += e->has_slot;
   if (e->group != 0) {
-    a->withheld[RN_RUNNERS + e->group] += 1 + e->extra;
+    a->withheld[RN_THREADS + e->group] += 1 + e->extra;
     rn_wheel_set(a->wheel, &a->release, apps_now(a) + WITHHELD_NS);
   }
-  e->has_place = false;
+  e->has_slot = false;
   e->group = 0;
   e->extra = 0;
 }
 
 void apps_queue_release(struct apps *a, uint32_t count) {
   for (; a->withheld[count] > 0; a->withheld[count]--)
-    rn_places_give(&a->admission.places, count);
+    rn_slots_give(&a->admission.slots, count);
 }
 
 static void on_release(struct rn_timer *t) {
-  for (uint32_t count = RN_RUNNERS; count < RN_ADMISSION_COUNTS; count++)
+  for (uint32_t count = RN_THREADS; count < RN_ADMISSION_COUNTS; count++)
     apps_queue_release(RN_LIST_ENTRY(t, struct apps, release), count);
 }
 
@@ -174,10 +175,10 @@ static bool is_given_up(const struct rn_list *node) {
 
 /* Whether all threads of a method read nothing, and have outlasted the callers of several calls.
  * A thread that is blocked by a job whose caller still waits is only busy. */
-static bool hangs(const struct apps *a, const struct rn_desk *d) {
+static bool hangs(const struct apps *a, const struct rn_wait_method *d) {
   uint32_t calls = 0;
-  for (uint64_t left = d->runners; left != 0; left &= left - 1) {
-    const struct attached *app = &a->apps[__builtin_ctzll(left)];
+  RN_BITSET_EACH (i, &d->threads) {
+    const struct attached *app = &a->apps[i];
     if (!app->is_stalled || rn_list_empty(&app->calls) || !is_given_up(app->calls.next) ||
         !is_given_up(app->calls.prev))
       return false;
@@ -189,8 +190,9 @@ static bool hangs(const struct apps *a, const struct rn_desk *d) {
 static void send_away(struct apps *a, struct app_call *c, enum rn_verdict why) {
   struct rn_call *rpc = c->rpc;
   if (why == RN_EXPIRED) {
-    apps_queue_refuse(
-        a, c, c->method->desk.runners == 0 ? RN_REASON_APP_WAITED : RN_REASON_DEADLINE_WAITING);
+    apps_queue_refuse(a, c,
+                      c->method->wait.threads.count == 0 ? RN_REASON_APP_WAITED
+                                                         : RN_REASON_DEADLINE_WAITING);
     return;
   }
   if (c->entry.is_claim || why != RN_TURNED_BACK) {
@@ -198,7 +200,7 @@ static void send_away(struct apps *a, struct app_call *c, enum rn_verdict why) {
     return;
   }
   const struct rn_status st =
-      apps_queue_status(c, hangs(a, &c->method->desk) ? RN_REASON_APP_HUNG : RN_REASON_APP_BUSY);
+      apps_queue_status(c, hangs(a, &c->method->wait) ? RN_REASON_APP_HUNG : RN_REASON_APP_BUSY);
   apps_call_free(a, c);
   rn_call_send_back(rpc, &st);
 }
@@ -210,15 +212,15 @@ bool apps_can_go_elsewhere(const struct app_call *c) {
 }
 
 void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict verdict) {
-  for (uint64_t left = c->method->desk.runners & a->admission.open; left != 0; left &= left - 1)
-    a->apps[__builtin_ctzll(left)].full++;
+  RN_BITSET_EACH (i, &c->method->wait.threads)
+    a->apps[i].full += rn_bitset_has(&a->admission.open, i);
   if (c->method->state != METHOD_SERVED) {
     apps_queue_refuse(a, c, RN_REASON_APP_GONE);
   } else if (verdict != RN_WAITS) {
     send_away(a, c, verdict);
   } else if (a->is_draining && apps_can_go_elsewhere(c)) {
     apps_queue_refuse(a, c, RN_REASON_DRAINING);
-  } else if (c->method->desk.runners == 0 && context_has(c, RN_HAS(STANDBY))) {
+  } else if (c->method->wait.threads.count == 0 && context_has(c, RN_HAS(STANDBY))) {
     apps_queue_refuse(a, c, RN_REASON_APP_AWAY);
   } else {
     a->stats.waited += c->retry.attempts == 0;
@@ -229,7 +231,7 @@ void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict ver
 }
 
 void apps_queue_again(struct apps *a, struct app_call *c) {
-  if (a->apps[c->entry.runner].state != APP_OPEN)
+  if (a->apps[c->entry.thread].state != APP_OPEN)
     apps_queue_withhold(a, c);
   rn_list_remove(&c->node);
   rn_admission_leave(&a->admission, &c->entry);
@@ -263,7 +265,7 @@ static void on_start(void *ctx, struct rn_entry *e) {
 }
 
 static void on_grant(void *ctx, struct rn_entry *e) {
-  if (!rn_claim_grant(call_at(e)->rpc, e->room))
+  if (!rn_claim_grant(call_at(e)->rpc, e->room | (e->is_open_to_ticket ? RN_CLAIM_BY_TICKET : 0)))
     send_away(ctx, call_at(e), RN_QUEUE_FULL);
 }
 
@@ -277,22 +279,23 @@ static uint64_t rtt_ns(void *ctx, const struct rn_entry *e) {
 }
 
 /* Half of the ring stays free for the items and cancellations of the calls that have begun. */
-static bool keeps_up(void *ctx, uint32_t runner) {
+static bool keeps_up(void *ctx, uint32_t thread) {
   struct apps *a = ctx;
-  struct attached *app = &a->apps[runner];
-  return rn_list_empty(&app->ready) && rn_ring_used(&app->down) < a->admission.runners[runner].easy;
+  struct attached *app = &a->apps[thread];
+  return rn_list_empty(&app->ready) && rn_ring_used(&app->down) < a->admission.threads[thread].easy;
 }
 
-static bool sleeps(void *ctx, uint32_t runner) {
-  return rn_ring_sleeps(&((struct apps *)ctx)->apps[runner].down);
+static bool sleeps(void *ctx, uint32_t thread) {
+  return rn_ring_sleeps(&((struct apps *)ctx)->apps[thread].down);
 }
 
 static bool has_many(void *ctx, struct rn_entry *e, uint32_t most) {
   struct apps *a = ctx;
   struct app_call *c = call_at(e);
   uint32_t streams = 0;
-  for (uint64_t left = e->desk->runners & a->admission.open; left != 0; left &= left - 1)
-    streams += *apps_streams(a, &a->apps[__builtin_ctzll(left)], e->w.client);
+  const struct rn_bitset open = rn_bitset_select(&e->method->threads, &a->admission.open, true);
+  RN_BITSET_EACH (i, &open)
+    streams += *apps_streams(a, &a->apps[i], e->w.client);
   a->stats.held_back += streams >= most && !c->was_held_back;
   c->was_held_back |= streams >= most;
   return streams >= most;
@@ -305,7 +308,12 @@ static bool is_stalled(void *ctx, const struct rn_entry *e) {
 
 static void wake(void *ctx, uint32_t lcore_idx) { rn_app_maps_wake_lcore(ctx, lcore_idx); }
 
-void apps_queue_init(struct apps *a, void *places) {
+size_t apps_queue_shared_bytes(uint32_t lcores) {
+  return RN_TICKETS * sizeof(uint64_t) + rn_slots_shared_bytes(lcores, RN_ADMISSION_COUNTS);
+}
+
+void apps_queue_init(struct apps *a, void *shared) {
+  void *places = (uint64_t *)shared + RN_TICKETS;
   static const struct rn_admission_ops ops = { .start = on_start,
                                                .grant = on_grant,
                                                .end = on_end,
@@ -318,8 +326,9 @@ void apps_queue_init(struct apps *a, void *places) {
   rn_timer_init(&a->slow, on_slow);
   rn_timer_init(&a->release, on_release);
   rn_admission_init(&a->admission,
-                    &(struct rn_admission_params){ .places = { places, a->env->topo->lcore_count,
-                                                               a->env->lcore_idx, wake, a->maps },
+                    &(struct rn_admission_params){ .slots = { places, a->env->topo->lcore_count,
+                                                              a->env->lcore_idx, wake, a->maps },
+                                                   .tickets = shared,
                                                    .wheel = a->wheel,
                                                    .waiting = a->waiting,
                                                    .ops = &ops,
@@ -331,7 +340,7 @@ void apps_queue_init(struct apps *a, void *places) {
 /* ---- metrics ---- */
 
 static void count(struct apps *a, uint32_t idx, uint32_t places) {
-  const uint32_t used = rn_places_used(&a->admission.places, idx);
+  const uint32_t used = rn_slots_used(&a->admission.slots, idx);
   a->stats.places += places;
   a->stats.places_used += used < places ? used : places;
 }
@@ -341,12 +350,12 @@ static void count_places(struct apps *a) {
   bool counted[RN_ADMISSION_COUNTS] = { false };
   a->stats.places = a->stats.places_used = 0;
   for (const struct rn_list *n = a->methods.next; n != &a->methods; n = n->next) {
-    const struct rn_desk *d = &RN_LIST_ENTRY(n, struct app_method, node)->desk;
-    for (uint64_t left = d->declared; left != 0; left &= left - 1) {
-      const uint32_t i = (uint32_t)__builtin_ctzll(left), own = a->admission.runners[i].own_places;
-      const uint32_t of_group = a->admission.group_places[d->groups[i]];
+    const struct rn_wait_method *d = &RN_LIST_ENTRY(n, struct app_method, node)->wait;
+    RN_BITSET_EACH (i, &d->declared) {
+      const uint32_t own = a->admission.threads[i].own_slots;
+      const uint32_t of_group = a->admission.group_slots[d->groups[i]];
       const bool is_own = d->groups[i] == 0 || (own != 0 && own <= of_group);
-      const uint32_t idx = is_own ? i : RN_RUNNERS + d->groups[i];
+      const uint32_t idx = is_own ? i : RN_THREADS + d->groups[i];
       if (!counted[idx])
         count(a, idx, is_own ? own : of_group);
       counted[idx] = true;

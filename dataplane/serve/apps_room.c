@@ -22,7 +22,7 @@ void apps_room_announce(const struct apps *a, struct attached *app) {
   const uint64_t under_way = UINT64_C(16) * UNASKED_BYTES; /* what a full ring may have begun */
   const bool is_plentiful = s->body_bytes + under_way <= memory_bytes(a) / 4;
   const uint32_t bytes = is_plentiful ? UNASKED_BYTES : APPS_SHORT_BYTES;
-  _Atomic uint32_t *told = &app->annex->unasked_bytes[a->env->lcore_idx];
+  _Atomic uint32_t *told = rn_annex_unasked(app->annex, a->env->lcore_idx);
   /* 16 lcores have this cache line in common, and a store would take it from all of them. */
   if (atomic_load_explicit(told, memory_order_relaxed) != bytes)
     atomic_store_explicit(told, bytes, memory_order_relaxed);

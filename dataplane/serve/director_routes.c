@@ -26,16 +26,10 @@ static struct rn_config_route get_worker_route(const struct rn_config_director *
                                    .max_in_flight = 1 };
 }
 
-static struct rn_bal_config bal_config(const struct rn_director *d,
-                                       const struct rn_config_route *r) {
+static struct rn_bal_config bal_config(const struct rn_config_route *r) {
   struct rn_bal_config c = rn_bal_defaults(rn_bal_strategies[r->strategy]);
   c.near_first = r->near_first;
   c.batch = (uint8_t)r->batch;
-  /* get_worker opens no connections, so dividing would save it nothing. */
-  if (d->cfg->divide_workers && !is_get_worker(r)) {
-    c.part = (uint16_t)d->env->lcore_idx;
-    c.parts = (uint16_t)d->env->topo->lcore_count;
-  }
   return c;
 }
 
@@ -89,7 +83,7 @@ static struct place *free_place(struct rn_director *d) {
 
 /* Makes a free place ready for a new route. */
 static void open_place(struct rn_director *d, struct place *p, const struct rn_config_route *r) {
-  const struct rn_bal_config balance = bal_config(d, r);
+  const struct rn_bal_config balance = bal_config(r);
   const struct rn_share_config share = share_config(d, r);
   const struct parts at = parts_of(d->env->topo);
   uint8_t *mem = d->memory + (size_t)(p - d->places) * at.total;
@@ -173,7 +167,7 @@ static void serve_get_worker(struct rn_director *d, bool on) {
 
 static void configure_place(struct rn_director *d, struct place *p,
                             const struct rn_config_route *r) {
-  const struct rn_bal_config balance = bal_config(d, r);
+  const struct rn_bal_config balance = bal_config(r);
   const struct rn_share_config share = share_config(d, r);
   p->cfg = *r;
   int err = rn_bal_configure(p->bal, &balance);

@@ -12,6 +12,7 @@
 
 #include <assert.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define CALLS_MAX 65536u
 /* One connection may have half of the buffers and of the waiters. That is enough for the calls that
@@ -20,7 +21,9 @@
 #define WAITERS        20480u
 #define REPLAY_BYTES   65536u
 #define WARM_WORKERS   1024u /* with more workers, none is dialled before there is a call */
-#define AFFINITY_BYTES 64u   /* first bytes of the parameters that go into the affinity key */
+#define DIVIDE_FROM    256U
+#define PART_LEAST     32U
+#define AFFINITY_BYTES 64u /* first bytes of the parameters that go into the affinity key */
 #define REFRESH_NS     UINT64_C(250000000)  /* of the workers' meters */
 #define REFUSER_NS     UINT64_C(5000000000) /* a caller asks for the description at once */
 /* A worker's meter counts a call as timed out if it is given up after this long in silence. */
@@ -114,7 +117,7 @@ static int pick(struct rn_proxy *f, const struct rn_forward_question *q, uint32_
     *q->memo = affinity_of(q);
   const struct rn_bal_ask ask = {
     .now_ns = now_ns,
-    .filter = q->choice != NULL
+    .filter = q->choice != NULL && !q->choice->allows_all
                   ? &(struct rn_bal_filter){ rn_dispatch_may, rn_dispatch_take, q->choice }
                   : NULL,
     .affinity = *q->memo,
@@ -414,8 +417,12 @@ size_t rn_proxy_footprint(const struct rn_topo *t) {
 
 /* For max_per_worker: a count for each route and worker. */
 static size_t places_bytes(const struct rn_topo *t) {
-  return rn_round64(rn_places_shared_bytes(
+  return rn_round64(rn_slots_shared_bytes(
       t->lcore_count, t->config.director.enabled ? RN_DIRECTOR_PLACES * RN_LOAD_SLOTS_MAX : 0));
+}
+
+static size_t boards_at(const struct rn_topo *t) {
+  return places_bytes(t) + rn_round64(sizeof(struct rn_outcome_log));
 }
 
 /* ---- routes ---- */
@@ -425,11 +432,17 @@ static const struct rn_worker_set *workers_of(struct rn_proxy *f, uint32_t place
   return f->routes[place].is_used ? rn_worker_set(f->routes[place].bal) : NULL;
 }
 
+/* With many workers, each lcore keeps only a part of them warm, and dials the others on demand. The
+ * parts are by slot, so a worker that comes or goes moves no other. */
 static bool is_in_part(struct rn_proxy *f, uint32_t place, uint32_t idx) {
-  return rn_bal_in_part(f->routes[place].bal, idx, rn_wheel_now(f->wheel));
+  const struct rn_topo *t = f->env->topo;
+  const struct rn_worker_set *set = workers_of(f, place);
+  const uint32_t parts = MIN(t->lcore_count, set->count / PART_LEAST);
+  return !t->config.director.divide_workers || set->count < DIVIDE_FROM ||
+         rn_worker_set_workers(set)[idx].slot % parts == f->env->lcore_idx % parts;
 }
 
-/* Keeps connections open to every worker that any route of this lcore calls. */
+/* Keeps connections open to the workers of all routes. */
 static void keep_warm(struct rn_proxy *f) {
   const uint32_t conns = f->env->topo->config.director.warm_connections;
   uint32_t workers = 0;
@@ -537,7 +550,12 @@ int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director
                    env->topo->lcore_count, env->lcore_idx);
   int err = rn_upstream_init(base + l.pool, env, WAITERS, &f->pool);
   struct rn_forward_params fp = {
-    .places = { .shared = shared, .lcores = env->topo->lcore_count, .lcore_idx = env->lcore_idx },
+    .slots = { .shared = shared,
+               .lcores = env->topo->lcore_count,
+               .lcore_idx = env->lcore_idx,
+               .wake = env->wake },
+    .boards = { shared != NULL ? (uint8_t *)shared + boards_at(env->topo) : NULL,
+                RN_LOAD_SLOTS_MAX },
     .grace_ns = &env->topo->config.director.grace_ns,
     .limits = forward_limits(env->topo),
     .config = { .replay_bytes = REPLAY_BYTES, .learns_marks = true },
@@ -547,13 +565,15 @@ int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director
     .ops = &ops,
     .ctx = f
   };
-  env->rand(NULL, fp.hash_key, sizeof(fp.hash_key));
-  f->name_seed =
-      rn_outcomes_seed(&f->outcomes, rn_bal_key((const char *)fp.hash_key, sizeof(fp.hash_key)));
+  env->rand(NULL, (uint8_t *)&fp.seed, sizeof(fp.seed));
+  env->rand(NULL, (uint8_t *)&f->name_seed, sizeof(f->name_seed));
+  f->name_seed = rn_outcomes_seed(&f->outcomes, f->name_seed);
+  memcpy(fp.hash_key, &f->name_seed, sizeof(f->name_seed));
   if (err == RN_OK)
     err = rn_forward_init(base + l.forward, &fp, &f->forward);
   if (err != RN_OK)
     return err;
+  f->dispatch = rn_forward_dispatch(f->forward);
   rn_rpc_server_add_holder(env->rpc, rn_forward_holder(f->forward));
   take_routes(f);
   *out = f;
@@ -586,7 +606,7 @@ int rn_proxy_check(const struct rn_proxy *f) {
 static bool is_needed(const struct rn_config *c) { return rn_upstream_is_needed(c, false); }
 
 static size_t shared_bytes(const struct rn_topo *t) {
-  return places_bytes(t) + sizeof(struct rn_outcome_log);
+  return boards_at(t) + (t->config.director.enabled ? rn_boards_bytes(RN_LOAD_SLOTS_MAX) : 0);
 }
 
 static int init(void *self, const struct rn_module_env *env, void *shared) {
@@ -594,6 +614,22 @@ static int init(void *self, const struct rn_module_env *env, void *shared) {
 
   return rn_proxy_init(self, env, rn_modules_find(env->modules, &rn_module_director), shared, &f);
 }
+
+/* Another lcore rings when this one's turn has come for a slot. */
+static uint32_t turn(void *self) {
+  struct rn_dispatch *d = ((struct rn_proxy *)self)->dispatch;
+  if (!rn_dispatch_is_due(d))
+    return 0;
+  rn_dispatch_feed(d);
+  return 1;
+}
+
+static int proxy_sleep(void *self) {
+  const struct rn_proxy *f = self;
+  return rn_slots_sleep(&f->dispatch->slots) ? RN_TOPO_FD_LCORE(f->env->lcore_idx) : -1;
+}
+
+static void awake(void *self, bool rang) { (void)self, (void)rang; }
 
 /* Takes the configuration that the director has taken, with its routes. */
 static void configure(void *self, const struct rn_module_env *env) {
@@ -624,6 +660,7 @@ static int message(void *self, const struct rn_msg *m) {
     rn_forward_drain(f->forward);
     return RN_OK;
   }
+  rn_modules_watch(f->env->modules, f, f->env->topo->lcore_count > 1);
   const uint32_t place = rn_director_changed(f->director, m);
   if (place != RN_ROUTE_NONE)
     rn_proxy_changed(self, place);
@@ -641,8 +678,7 @@ static void publish(void *self, struct rn_lcore_stats *out) {
   memcpy(&out->forward, s, sizeof(*s));
   out->forward.ended_route = rn_director_ended(f->director);
   rn_upstream_publish(f->pool, out);
-#define RN_METRIC(name, kind, unit, help)                                                          \
-  out->queue.name += rn_forward_dispatch(f->forward)->stats.name;
+#define RN_METRIC(name, kind, unit, help) out->queue.name += f->dispatch->stats.name;
 #include "schema/metrics/queue.def"
 #undef RN_METRIC
 }
@@ -657,4 +693,7 @@ const struct rn_module rn_module_proxy = {
   .message = message,
   .configure = configure,
   .publish = publish,
+  .turn = turn,
+  .sleep = proxy_sleep,
+  .awake = awake,
 };

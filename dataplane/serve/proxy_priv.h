@@ -39,6 +39,7 @@ struct rn_proxy {
   struct rn_wheel *wheel;
   struct rn_pool *pool;
   struct rn_forward *forward;
+  struct rn_dispatch *dispatch;            /* the forwarder's */
   struct route routes[RN_DIRECTOR_PLACES]; /* by their places at the director */
   struct rn_hedge *hedges; /* of each route; used where a percentile is configured */
   struct slot *slots;

@@ -114,10 +114,11 @@ port:
   # service_addresses: []
   # UDP port at which the node listens. Allowed: a whole number from 1 to 65535.
   # listen_port: 8080
-  # Number of consecutive UDP ports that the node uses, starting at port.listen_port. A director
-  # dials its workers from all of them, to spread calls over lcores. auto: 16 for each lcore of a
-  # director, at most 64; 1 for other nodes, and if port.addresses has only loopback addresses.
-  # Allowed: a whole number from 1 to 64, or auto.
+  # Number of UDP ports that the node uses. A director dials its workers from all of them, to spread
+  # calls over lcores. The first 64 start at port.listen_port. Further ones are a free range from
+  # 61000 on, and need the driver udp or af_packet, or nic in mode owned. auto: 16 for each lcore of
+  # a director with up to four, else 64 for each as far as possible; 1 for other nodes, and if
+  # port.addresses has only loopback addresses. Allowed: a whole number from 1 to 1024, or auto.
   # dial_ports: auto
   # Largest IP packet in bytes; auto: the MTU that the interface reports, or 1500 if the port has no
   # interface (driver udp: 9216). af_xdp takes at most 3498. Allowed: a whole number from 1280 to
@@ -144,11 +145,11 @@ port:
 # Threads of the data plane, each with a core, a queue pair and a QUIC endpoint of its own
 lcores:
   # Number of lcores; auto: one for each core that lcores.cores lists, or else one. Allowed: a whole
-  # number from 1 to 32, or auto.
+  # number from 1 to 64, or auto.
   # count: auto
   # Cores that the lcores are pinned to, one each; the node's other processes keep off them. auto:
   # lcores.count cores of the cpuset, near the card and isolated if possible. Empty: not pinned.
-  # Allowed: a list of at most 32, each a whole number from 0 to 1023; or auto in place of the list.
+  # Allowed: a list of at most 64, each a whole number from 0 to 1023; or auto in place of the list.
   # cores: []
   # What an lcore does when it has no work. Allowed: adaptive, spin.
   # idle: adaptive
@@ -474,9 +475,8 @@ director:
   # lost. Applies only if an lcore calls at most 1,024 workers in total. Allowed: a whole number
   # from 0 to 64.
   # warm_connections: 1
-  # From 256 workers of a route on, each lcore calls only its part of them, and needs no connections
-  # to the others. Turn it off if there are too few client connections to load all lcores evenly.
-  # Allowed: true or false.
+  # From 256 workers of a route on, each lcore keeps warm connections to only a part of them, and
+  # dials the others when a call needs them. Allowed: true or false.
   # divide_workers: true
   # How long a connection to a worker is kept without calls. Allowed: a duration from 1s to 24h.
   # idle_timeout: 1m

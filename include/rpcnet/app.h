@@ -48,7 +48,7 @@ struct rpcnet_app;
 struct rpcnet_app_options {
   uint32_t size; /* write RPCNET_SIZE(object) as the first initialiser */
 
-  /* Threads in which rpcnet_app_run runs handlers, 1 to 64. The thread that calls it is one of
+  /* Threads in which rpcnet_app_run runs handlers, 1 to 256. The thread that calls it is one of
    * them. Use more for handlers that block. Default: 1 */
   uint32_t threads;
 

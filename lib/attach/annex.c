@@ -4,7 +4,7 @@
 #include <string.h>
 
 size_t rn_annex_map_bytes(const struct rn_attach_size *size, size_t file_bytes) {
-  const size_t rings = rn_attach_bytes(size), all = rings + sizeof(struct rn_annex);
+  const size_t rings = rn_attach_bytes(size), all = rings + rn_annex_bytes(size->lcore_count);
   return file_bytes >= all ? all : rings;
 }
 
@@ -13,13 +13,14 @@ struct rn_annex *rn_annex_of(void *map, const struct rn_attach_size *size, size_
   return map_bytes > rings ? (void *)((uint8_t *)map + rings) : NULL;
 }
 
-void rn_annex_count_calls(struct rn_annex *x) {
-  for (uint32_t i = 0; i < RN_ATTACH_LCORES_MAX; i++)
-    atomic_fetch_or(&x->taken[i], 1);
+void rn_annex_count_calls(struct rn_annex *x, uint32_t lcores) {
+  for (uint32_t i = 0; i < lcores; i++)
+    atomic_fetch_or(rn_annex_taken(x, i), 1);
 }
 
 uint64_t rn_annex_seal(struct rn_annex *x, uint32_t lcore_idx, uint64_t given) {
-  const uint64_t count = atomic_fetch_or(&x->taken[lcore_idx], RN_ANNEX_SEALED) & ~RN_ANNEX_SEALED;
+  const uint64_t count =
+      atomic_fetch_or(rn_annex_taken(x, lcore_idx), RN_ANNEX_SEALED) & ~RN_ANNEX_SEALED;
   return count != 0 && count <= given ? given - (count - 1) : 0;
 }
 

@@ -13,6 +13,7 @@
 #define RN_ANNEX_UNASKED_LEAST 1024u /* an answer or item of this length is never offered */
 #define RN_ANNEX_ENTRIES       1024u
 #define RN_ANNEX_TEXT_BYTES    (4u << 20)
+#define RN_ANNEX_FIRST_LCORES  32U /* a node with more has the annex's last part too */
 #define RN_ANNEX_SEALED        (UINT64_C(1) << 63)
 
 /* In rn_annex.text, from `at`: the name of a method, and then its description. */
@@ -20,19 +21,41 @@ struct rn_annex_entry {
   uint32_t at, name_bytes, description_bytes;
 };
 
-struct rn_annex {
+struct rn_annex_lcores {
   /* Each lcore writes its own. A longer answer or item needs RN_UP_OFFER; 0: none does. */
-  _Atomic uint32_t unasked_bytes[RN_ATTACH_LCORES_MAX];
+  _Atomic uint32_t unasked_bytes[RN_ANNEX_FIRST_LCORES];
   /* For each lcore: one more than the calls that the application has taken out of its ring, or 0 if
    * it does not count them. The lcore adds RN_ANNEX_SEALED when the attachment ends. */
-  _Atomic uint64_t taken[RN_ATTACH_LCORES_MAX];
+  _Atomic uint64_t taken[RN_ANNEX_FIRST_LCORES];
+};
 
-  /* The application writes the rest, and only appends. */
+struct rn_annex {
+  struct rn_annex_lcores first;
+
+  /* The application writes these, and only appends. */
   _Atomic uint32_t entry_count;
   uint32_t text_bytes;
   struct rn_annex_entry entries[RN_ANNEX_ENTRIES];
   char text[RN_ANNEX_TEXT_BYTES];
+
+  struct rn_annex_lcores further;
 };
+static_assert(RN_ATTACH_LCORES_MAX <= 2 * RN_ANNEX_FIRST_LCORES, "each lcore has its part");
+
+static inline size_t rn_annex_bytes(uint32_t lcores) {
+  return lcores > RN_ANNEX_FIRST_LCORES ? sizeof(struct rn_annex)
+                                        : offsetof(struct rn_annex, further);
+}
+
+static inline _Atomic uint32_t *rn_annex_unasked(struct rn_annex *x, size_t lcore_idx) {
+  return &(lcore_idx < RN_ANNEX_FIRST_LCORES ? &x->first : &x->further)
+              ->unasked_bytes[lcore_idx % RN_ANNEX_FIRST_LCORES];
+}
+
+static inline _Atomic uint64_t *rn_annex_taken(struct rn_annex *x, size_t lcore_idx) {
+  return &(lcore_idx < RN_ANNEX_FIRST_LCORES ? &x->first : &x->further)
+              ->taken[lcore_idx % RN_ANNEX_FIRST_LCORES];
+}
 
 /* The bytes to map of a region whose file has file_bytes: the rings, and the annex if it fits. */
 size_t rn_annex_map_bytes(const struct rn_attach_size *size, size_t file_bytes);
@@ -40,12 +63,12 @@ size_t rn_annex_map_bytes(const struct rn_attach_size *size, size_t file_bytes);
 struct rn_annex *rn_annex_of(void *map, const struct rn_attach_size *size, size_t map_bytes);
 
 /* For the application, before it serves a method: it will call rn_annex_take_call for each call. */
-void rn_annex_count_calls(struct rn_annex *x);
+void rn_annex_count_calls(struct rn_annex *x, uint32_t lcores);
 
 /* For the application: it has found a call in the ring of this lcore. False: it must not run the
  * call, which the lcore may have given to another service. */
 static inline bool rn_annex_take_call(struct rn_annex *x, size_t lcore_idx) {
-  return (atomic_fetch_add(&x->taken[lcore_idx], 1) & RN_ANNEX_SEALED) == 0;
+  return (atomic_fetch_add(rn_annex_taken(x, lcore_idx), 1) & RN_ANNEX_SEALED) == 0;
 }
 
 /* For an lcore that has sent `given` calls. Returns how many of the last ones the application will

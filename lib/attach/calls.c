@@ -3,6 +3,9 @@
 
 #define SCHEMA         0x61707001u /* not a schema of messages.def */
 #define PIECES_PER_CAP 8u
+#define SMALL_PIECE    (20U << 10) /* from version 7 on, for the rings of many lcores */
+
+static_assert(SMALL_PIECE > RN_ATTACH_CONTEXT_MAX + sizeof(struct rn_attach_head), "it holds one");
 
 uint32_t rn_attach_schema(void) { return SCHEMA; }
 
@@ -26,5 +29,7 @@ void *rn_attach_up(void *map, const struct rn_attach_size *size, uint32_t lcore_
 }
 
 size_t rn_attach_piece(const struct rn_attach_size *size) {
-  return size->ring.bytes_cap / PIECES_PER_CAP - sizeof(struct rn_attach_head);
+  const uint32_t cap = size->ring.bytes_cap;
+  const bool is_small = cap >= 3 * SMALL_PIECE && cap / PIECES_PER_CAP < SMALL_PIECE;
+  return (is_small ? SMALL_PIECE : cap / PIECES_PER_CAP) - sizeof(struct rn_attach_head);
 }

@@ -79,7 +79,7 @@
 #define RN_ATTACH_VERSION       7u
 #define RN_ATTACH_VERSION_LEAST 1u /* node and library still speak it */
 
-#define RN_ATTACH_LCORES_MAX 32u
+#define RN_ATTACH_LCORES_MAX 64U /* before version 7: 32 */
 /* Flow control of a streaming call, in each direction. Another item, of any length, may be sent
  * while fewer bytes than this are on their way: sent, but not yet reported by TAKEN or WINDOW. Each
  * side reports at the latest when it has taken half of the window. */

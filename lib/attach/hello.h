@@ -60,7 +60,8 @@ struct rn_attach_msg {
   uint32_t bytes_cap;
   uint64_t answer_max; /* WELCOME: the longest answer or item, bytes; 0: no limit */
   /* SERVE, from version 3 on: methods of one process with the same value share their places, in all
-   * its attachments. 0: the method has no group. */
+   * its attachments. 0: the method has no group. WELCOME: those with the same value, unless
+   * 0, have the same eventfds. */
   uint64_t group;
   /* NUL-terminated. HELLO: name of the application; SERVE: of the method; WELCOME: of the node;
    * REFUSED: the reason, for people. */

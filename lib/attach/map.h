@@ -25,7 +25,7 @@
 
 #include "attach/calls.h"
 
-#define RN_ATTACH_APPS_MAX 64u /* attachments at a time */
+#define RN_ATTACH_APPS_MAX 512U /* attachments at a time; one user may have half */
 
 /* Methods that share their places are a group, which may span the attachments of a process. Control
  * numbers the groups from 1. */
@@ -48,5 +48,6 @@ struct rn_attach_map {
   int32_t status;             /* MAPPED: enum rn_err */
   struct rn_attach_size size; /* MAP */
   uint32_t version;           /* MAP: the one that the application speaks, of attach/calls.h */
+  uint32_t bells; /* MAP: regions with the same value, unless 0, have the same eventfds */
 };
-static_assert(sizeof(struct rn_attach_map) == 32, "no holes: they would leak memory");
+static_assert(sizeof(struct rn_attach_map) == 36, "no holes: they would leak memory");

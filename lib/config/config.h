@@ -18,7 +18,7 @@
 #include "util/target.h"
 #include "wire/tags.h"
 
-#define RN_CONFIG_LCORES_MAX 32u
+#define RN_CONFIG_LCORES_MAX 64u
 #define RN_CONFIG_ROUTES_MAX 63u /* get_worker has a route of its own */
 
 #define RN_CONFIG_APP_RULES_MAX 16u
@@ -191,6 +191,8 @@ int rn_config_port_parse(const char *text, struct rn_config_port *out);
 int rn_config_of_port(const char *text, struct rn_config *out);
 /* Whether the port is a PCI card that DPDK drives. False for net_tap, which stands in for one. */
 bool rn_config_port_is_card(const struct rn_config_port *p);
+/* The highest port.dial_ports of this driver and mode. */
+uint32_t rn_config_dial_ports_most(const struct rn_config_port *p);
 
 /* Whether the port's device has no MAC address of its own, so that the node chooses one. */
 bool rn_config_port_chooses_mac(const struct rn_config_port *p);

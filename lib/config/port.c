@@ -5,6 +5,7 @@
 
 #include "config/table.h"
 #include "util/err.h"
+#include "util/sets/port_range.h"
 
 #define ETHERNET_MTU      1500u
 #define MTU_MOST          9216u
@@ -220,4 +221,12 @@ uint16_t rn_config_planned_mtu(const struct rn_config *c) {
   if (c->port.mtu != 0)
     return (uint16_t)c->port.mtu;
   return memory_mb_for(c, MTU_MOST) <= rn_config_packet_memory_mb(c) ? MTU_MOST : ETHERNET_MTU;
+}
+
+/* The others cannot tell which queue gets a far port, or would need a flow rule for each. */
+uint32_t rn_config_dial_ports_most(const struct rn_config_port *p) {
+  const bool has_far = p->driver == RN_CONFIG_DRIVER_udp ||
+                       p->driver == RN_CONFIG_DRIVER_af_packet ||
+                       (p->driver == RN_CONFIG_DRIVER_nic && p->mode == RN_CONFIG_MODE_OWNED);
+  return RN_NEAR_PORTS_MAX + (has_far ? RN_FAR_PORTS_MAX : 0);
 }

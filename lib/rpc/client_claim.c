@@ -8,7 +8,9 @@
 #include "wait/dispatch.h"
 #include "wire/claim.h"
 
-#define STREAM_CLOSED UINTPTR_MAX
+#define TICKET_BYTES   (2 + 8)
+#define STREAM_CLOSED  UINTPTR_MAX
+#define STREAM_GRANTED (UINTPTR_MAX - 1) /* the post may keep it until its grant is used */
 
 static void on_data(void *owner, struct rn_quic_stream *s, const uint8_t *data, size_t len,
                     bool fin) {
@@ -16,7 +18,7 @@ static void on_data(void *owner, struct rn_quic_stream *s, const uint8_t *data, 
   struct rn_post *post = owner;
   uintptr_t state = (uintptr_t)rn_quic_stream_user(s);
   rn_quic_stream_consume(s, len);
-  for (size_t i = 0; i < len; i++) {
+  for (size_t i = 0; i < len && state != STREAM_GRANTED; i++) {
     const size_t at = state++ & UINT8_MAX;
     if (at < sizeof(head) && data[i] != head[at]) { /* NO_PLACE, or else a failed item */
       rn_dispatch_lost(rn_post_dispatch(post), post, at > 0);
@@ -25,12 +27,16 @@ static void on_data(void *owner, struct rn_quic_stream *s, const uint8_t *data, 
     if (at >= sizeof(head))
       state |= (uintptr_t)data[i] << 8 * (at - sizeof(head) + 1);
     if (at + 1 == sizeof(head) + RN_CLAIM_GRANT_BYTES) {
-      rn_dispatch_granted(rn_post_dispatch(post), post, (uint32_t)(state >> 8));
+      const uint32_t grant = (uint32_t)(state >> 8);
+      rn_quic_stream_set_user(s, (void *)STREAM_GRANTED);
+      rn_dispatch_granted(rn_post_dispatch(post), post, grant & ~RN_CLAIM_BY_TICKET,
+                          (grant & RN_CLAIM_BY_TICKET) != 0);
       return;
     }
   }
   rn_quic_stream_set_user(s, (void *)state);
-  post->was_passed = true; /* the empty block has come without a grant */
+  if (state != STREAM_GRANTED) /* the empty block has come without a grant */
+    rn_dispatch_passed(post);
   if (fin)
     rn_dispatch_lost(rn_post_dispatch(post), post, false);
 }
@@ -64,7 +70,7 @@ void rn_rpc_claim_release(struct rn_post *post, bool was_used) {
 
 static int write_claim(struct rn_quic_stream *s, const struct rn_claim *claim) {
   static const uint8_t length[4] = { sizeof(RN_CLAIM_METHOD) - 1 }, end_marker[4] = { 0 };
-  uint8_t field[RN_CLAIM_FIELD_BYTES], block[2 + RN_CLAIM_FIELD_BYTES];
+  uint8_t field[RN_CLAIM_FIELD_BYTES], block[2 + TICKET_BYTES + RN_CLAIM_FIELD_BYTES];
   const struct rn_context x = rn_claim_context(claim, field);
   const struct rn_quic_part parts[] = { { block, rn_context_put(&x, block, sizeof(block)) },
                                         { length, sizeof(length) },
@@ -76,7 +82,7 @@ static int write_claim(struct rn_quic_stream *s, const struct rn_claim *claim) {
 /* Release da1da1a0 takes claims without announcing it, but it has a small first window. An earlier
  * one would count the claim as an error. */
 static bool knows_claims(const struct rn_quic_conn *c, const struct rn_post *post) {
-  return rn_quic_conn_has_blocks(c) && (rn_quic_conn_has_claims(c) || post->has_places ||
+  return rn_quic_conn_has_blocks(c) && (rn_quic_conn_has_claims(c) || post->has_slots ||
                                         rn_quic_conn_peer_window(c) <= RN_QUIC_FIRST_WINDOW);
 }
 

@@ -45,8 +45,9 @@ void rn_call_send_back(struct rn_call *c, const struct rn_status *why) {
 
 uint8_t rn_call_traits(const struct rn_call *c) { return call_traits(c); }
 
-uint16_t rn_call_waited_ms(const struct rn_call *c) {
-  return call_has_context(c) ? c->context.waited_ms : 0;
+const struct rn_context *rn_call_fields(const struct rn_call *c) {
+  static const struct rn_context none;
+  return call_has_context(c) ? &c->context : &none;
 }
 
 void rn_call_refuse_unmarked(struct rn_call *c) {
@@ -97,7 +98,7 @@ void gate_claim(struct rn_call *c) {
     refuse_claim(c, RPCNET_CODE_UNIMPLEMENTED, 0);
   } else {
     c->claimed = m->h;
-    m->h->claim(c, m->h, claim.age_ns, call_passes(c, rule) || arrival_is_trusted(v, c->s));
+    m->h->claim(c, m->h, &claim, call_passes(c, rule) || arrival_is_trusted(v, c->s));
   }
 }
 

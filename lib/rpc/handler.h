@@ -16,6 +16,8 @@ struct rn_status;
 
 enum rn_handler_kind { RN_HANDLER_UNARY, RN_HANDLER_STREAMING, RN_HANDLER_GOSSIP };
 
+struct rn_claim;
+
 struct rn_handler {
   const char *name; /* UTF-8, at most 1,023 bytes */
   enum rn_handler_kind kind;
@@ -54,7 +56,8 @@ struct rn_handler {
   void (*admit)(struct rn_call *c, bool is_whole);
   /* c is a claim (wire/claim.h) for a place of h. It ends with rn_claim_end, or with `cancel`.
    * Without may_reserve, rpc.access may deny the calls that follow. */
-  void (*claim)(struct rn_call *c, const struct rn_handler *h, uint64_t age_ns, bool may_reserve);
+  void (*claim)(struct rn_call *c, const struct rn_handler *h, const struct rn_claim *claim,
+                bool may_reserve);
 
   /* Either kind; each may be NULL. */
   void (*timer)(struct rn_call *c);
@@ -219,8 +222,8 @@ void rn_call_send_back(struct rn_call *c, const struct rn_status *why);
 void rn_call_refuse_unmarked(struct rn_call *c);
 /* The bits of enum rn_trait. */
 uint8_t rn_call_traits(const struct rn_call *c);
-/* The field WAITED of its context, or 0. */
-uint16_t rn_call_waited_ms(const struct rn_call *c);
+/* Its context, as it came. Only the members that need no pointers are valid. */
+const struct rn_context *rn_call_fields(const struct rn_call *c);
 /* Tells the dispatcher how many calls it may send. False: there is no memory for that.
  * calls 0: it still waits, and others have got places. */
 bool rn_claim_grant(struct rn_call *c, uint32_t calls);

@@ -3,7 +3,7 @@
 #pragma once
 #include <stddef.h>
 
-#define RN_SYS_CHANNEL_FDS_MAX 64u
+#define RN_SYS_CHANNEL_FDS_MAX 128u
 
 /* Both ends close-on-exec and non-blocking. RN_OK or RN_ERR_SYS. */
 int rn_sys_channel(int out_fds[2]);

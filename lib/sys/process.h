@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#define RN_SYS_SPAWN_FDS_MAX 1024u
+#define RN_SYS_SPAWN_FDS_MAX 9216u
 
 struct rn_sys_spawn {
   const char *path;

@@ -7,7 +7,7 @@
 
 #define RN_GRANT_ADDRS_MAX 8u /* port.addresses */
 #define RN_GRANT_GROUPS_MAX                                                                        \
-  95u /* one for each lcore, and for each further port of port.dial_ports */
+  1087u /* one for each lcore, and for each further port of port.dial_ports */
 
 #define RN_GRANT_MEMBERS_MAX 4u /* port.members */
 
@@ -30,7 +30,7 @@ struct rn_port_grant {
   int filter_fd;
   /* Driver udp: udp_groups * udp_addrs bound sockets, numbered from udp_fd on. A group has one UDP
    * port, and a socket for each address. Queue g % queues reads group g. The first group of each
-   * queue has port.listen_port. */
+   * queue has port.listen_port. The far ports come last, in order. */
   int udp_fd;
   uint32_t udp_groups;
   uint32_t udp_addrs;

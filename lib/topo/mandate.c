@@ -9,8 +9,9 @@
 
 void rn_mandate_text(const struct rn_mandate *m, char out[RN_MANDATE_TEXT_BYTES]) {
   snprintf(out, RN_MANDATE_TEXT_BYTES,
-           "%" PRIu32 ":%" PRIu32 ":%" PRIu32 ":%" PRIu32 ":%" PRIu32 ":%" PRIu64 ":%s", m->uid,
-           m->gid, m->sandbox, m->driver, m->mode, m->udp_ports, m->place);
+           "%" PRIu32 ":%" PRIu32 ":%" PRIu32 ":%" PRIu32 ":%" PRIu32 ":%" PRIu64 ":%u:%u:%s",
+           m->uid, m->gid, m->sandbox, m->driver, m->mode, m->udp_ports, m->far_ports.first,
+           m->far_ports.count, m->place);
 }
 
 /* Reads decimal digits up to a ':', and moves *text past the ':'. */
@@ -41,6 +42,11 @@ int rn_mandate_parse(const char *text, struct rn_mandate *out) {
   }
   if (read_number(&text, UINT64_MAX, &m.udp_ports) != RN_OK || (m.udp_ports & 1) == 0)
     return RN_ERR_INVAL;
+  uint64_t first, count;
+  if (read_number(&text, UINT16_MAX, &first) != RN_OK ||
+      read_number(&text, RN_FAR_PORTS_MAX, &count) != RN_OK || first + count > UINT16_MAX + 1)
+    return RN_ERR_INVAL;
+  m.far_ports = (struct rn_port_range){ (uint16_t)first, (uint16_t)count };
   size_t n = strlen(text); /* all the rest, with any ':' in it */
   if (n >= sizeof(m.place))
     return RN_ERR_INVAL;

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "topo/topo.h"
+#include "util/sets/port_range.h"
 
 struct rn_mandate {
   uint32_t uid, gid; /* as in struct rn_topo */
@@ -19,12 +20,14 @@ struct rn_mandate {
   /* Bit i: port.listen_port + i belongs to this node; bit 0 is always set. Ports whose bit is 0 are
    * held by another program. */
   uint64_t udp_ports;
+  struct rn_port_range far_ports;
   char place[RN_CONFIG_PLACE_BYTES]; /* rn_config_port_place */
 };
 
-#define RN_MANDATE_TEXT_BYTES (5 * 11 + 21 + RN_CONFIG_PLACE_BYTES)
+#define RN_MANDATE_TEXT_BYTES (5 * 11 + 21 + 2 * 6 + RN_CONFIG_PLACE_BYTES)
 
-/* One word for a command line: "UID:GID:SANDBOX:DRIVER:MODE:PORTS:PLACE", numbers in decimal. */
+/* One word for a command line: "UID:GID:SANDBOX:DRIVER:MODE:PORTS:FIRST:COUNT:PLACE", in
+ * decimal. */
 void rn_mandate_text(const struct rn_mandate *m, char out[RN_MANDATE_TEXT_BYTES]);
 
 /* Reads such a word. RN_OK; RN_ERR_INVAL for any other text. */

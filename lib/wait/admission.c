@@ -11,16 +11,23 @@
 
 /* A backlog is for jobs of less than this many round trips. Longer ones lose 3 % without it. */
 #define BACKLOG_TRIPS 32u
-#define TRIP_MORE_NS  UINT64_C(250000)     /* a round trip takes this much more, for waking up */
-#define BACKLOG_NS    UINT64_C(20000000)   /* it may stand still for this long, and two jobs */
+#define TRIP_MORE_NS  UINT64_C(250000)   /* a round trip takes this much more, for waking up */
+#define BACKLOG_NS    UINT64_C(20000000) /* it may stand still for this long, and two jobs */
+#define DELAY_JOBS    4U                 /* a claim's turn lies at most this far in the future */
+#define TICKETS_MOST  4U /* of one connection and method, so that it cannot fill their table */
 #define GUEST_NS      UINT64_C(1000000000) /* then its dispatcher may have found another worker */
 
 static void on_look(struct rn_timer *t) {
-  RN_LIST_ENTRY(t, struct rn_admission, look)->places.is_due = true;
+  RN_LIST_ENTRY(t, struct rn_admission, look)->slots.is_due = true;
 }
 
 static bool is_held(struct rn_queue_entry *w);
 static void on_refuse(struct rn_queue_entry *w, enum rn_verdict why);
+
+static bool was_passed(const struct rn_queue_entry *w) {
+  struct rn_wait_method *m = RN_LIST_ENTRY(w->queue, struct rn_wait_method, queue);
+  return admission_was_passed(m->admission, m);
+}
 
 void rn_admission_init(struct rn_admission *a, const struct rn_admission_params *p) {
   a->p = *p;
@@ -28,30 +35,32 @@ void rn_admission_init(struct rn_admission *a, const struct rn_admission_params 
   a->queues.share = p->waiting;
   a->queues.is_held = is_held;
   a->queues.refuse = on_refuse;
+  a->queues.was_passed = was_passed;
   rn_timer_init(&a->look, on_look);
   rn_list_init(&a->hungry);
-  rn_places_init(&a->places, &p->places);
+  rn_list_init(&a->ticketed);
+  rn_slots_init(&a->slots, &p->slots);
 }
 
-void rn_desk_init(struct rn_desk *d, struct rn_admission *a) {
-  *d = (struct rn_desk){ .admission = a };
-  rn_queue_init(&d->queue, &a->queues);
-  rn_list_init(&d->waiting_claims);
-  rn_list_init(&d->granted);
-  rn_list_init(&d->hungry);
+void rn_wait_method_init(struct rn_wait_method *m, struct rn_admission *a) {
+  *m = (struct rn_wait_method){ .admission = a, .version = a->version, .only = RN_THREADS };
+  rn_queue_init(&m->queue, &a->queues);
+  rn_list_init(&m->waiting_claims);
+  rn_list_init(&m->granted);
+  rn_list_init(&m->hungry);
 }
 
 /* ---- leaving ---- */
 
-/* e has left its desk's queue. */
+/* e has left its method's queue. */
 static void waits_no_more(struct rn_admission *a, struct rn_entry *e) {
-  struct rn_desk *d = e->desk;
+  struct rn_wait_method *m = e->method;
   rn_wheel_cancel(a->p.wheel, &e->timer);
   rn_list_remove(&e->node);
-  d->claims -= e->is_claim;
+  m->claims -= e->is_claim;
   a->stats.waiting -= !e->is_claim;
-  if (d->queue.count == 0)
-    rn_list_remove(&d->hungry);
+  if (m->queue.count == 0)
+    rn_list_remove(&m->hungry);
 }
 
 static __attribute__((noinline)) void withdraw(struct rn_admission *a, struct rn_entry *e) {
@@ -61,15 +70,16 @@ static __attribute__((noinline)) void withdraw(struct rn_admission *a, struct rn
   } else if (e->state == RN_ENTRY_GRANTED) {
     rn_wheel_cancel(a->p.wheel, &e->timer);
     rn_list_remove(&e->node);
-    e->desk->promised -= e->room;
+    e->method->promised -= e->room;
+    (void)ticket_close(a, e);
   }
-  a->places.is_due |= e->state != RN_ENTRY_NEW;
+  a->slots.is_due |= e->state != RN_ENTRY_NEW;
 }
 
 void rn_admission_leave(struct rn_admission *a, struct rn_entry *e) {
   if (e->state != RN_ENTRY_PLACED)
     withdraw(a, e);
-  if (e->has_runner)
+  if (e->has_thread)
     admission_give(a, e);
   e->state = RN_ENTRY_NEW;
 }
@@ -93,107 +103,118 @@ static void send_away(struct rn_admission *a, struct rn_entry *e, enum rn_verdic
 
 static void on_refuse(struct rn_queue_entry *w, enum rn_verdict why) {
   struct rn_entry *e = RN_LIST_ENTRY(w, struct rn_entry, w);
-  struct rn_admission *a = e->desk->admission;
+  struct rn_admission *a = e->method->admission;
   send_away(a, e, e->is_claim ? why : refusal(a, e, why));
 }
 
 static struct rn_limit_sample sample_of(const struct rn_entry *e) {
-  return (struct rn_limit_sample){ e->among, e->placed_ns, e->desk->overload.job_ns,
-                                   e->desk->admission->places.p.lcores == 1 };
+  return (struct rn_limit_sample){ e->among, e->placed_ns, e->method->overload.job_ns,
+                                   e->method->admission->slots.p.lcores == 1 };
 }
 
 static void learn_batches(const struct rn_entry *e, uint64_t now_ns) {
-  struct rn_desk *d = e->desk;
+  struct rn_wait_method *m = e->method;
   const uint64_t took_ns = now_ns - e->placed_ns;
   if (took_ns > RN_BATCH_SLOW_NS)
-    rn_batch_slow(&d->batch, &d->pace, took_ns);
-  else if (rn_batch_answered(&d->batch))
-    rn_batch_end_block(&d->batch, (uint32_t)__builtin_popcountll(d->runners), now_ns);
-  rn_pace_measure(&d->pace, took_ns, e->at_runner);
+    rn_batch_slow(&m->batch, &m->pace, took_ns);
+  else if (rn_batch_answered(&m->batch))
+    rn_batch_end_block(&m->batch, m->threads.count, now_ns);
+  rn_pace_measure(&m->pace, took_ns, e->at_thread);
 }
 
 void rn_admission_answered(struct rn_admission *a, const struct rn_entry *e) {
-  struct rn_desk *d = e->desk;
-  if (e->at_runner > 0)
+  struct rn_wait_method *m = e->method;
+  if (e->at_thread > 0)
     learn_batches(e, admission_now(a));
   /* Of the quick calls that end in one turn, the first stands for all. */
-  if (d->freed_ns == admission_now(a) && d->freed_ns - e->placed_ns < QUICK_NS &&
-      d->limit.most == 0)
+  if (m->freed_ns == admission_now(a) && m->freed_ns - e->placed_ns < QUICK_NS &&
+      m->limit.most == 0)
     return;
-  d->freed_ns = admission_now(a);
-  a->runners[e->runner].trial_ns = 0;
-  if (d->limit.most != 0) {
-    d->limit.elsewhere = rn_places_marked(&a->places, d->method, e->placed_ns);
-    if (rn_limit_has_passed(&d->limit, e->placed_ns, d->freed_ns))
+  m->freed_ns = admission_now(a);
+  a->threads[e->thread].trial_ns = 0;
+  if (m->limit.most != 0) {
+    m->limit.elsewhere = rn_slots_marked(&a->slots, m->name_hash, e->placed_ns);
+    if (rn_limit_has_passed(&m->limit, e->placed_ns, m->freed_ns))
       return;
   }
-  rn_overload_answered(&d->overload, d->freed_ns - e->placed_ns);
-  rn_limit_answered(&d->limit, sample_of(e), d->freed_ns);
+  rn_overload_answered(&m->overload, m->freed_ns - e->placed_ns);
+  rn_limit_answered(&m->limit, sample_of(e), m->freed_ns);
 }
 
 void rn_admission_failed(struct rn_admission *a, const struct rn_entry *e) {
   if (admission_now(a) - e->placed_ns > RN_BATCH_SLOW_NS)
-    rn_batch_slow(&e->desk->batch, &e->desk->pace, admission_now(a) - e->placed_ns);
+    rn_batch_slow(&e->method->batch, &e->method->pace, admission_now(a) - e->placed_ns);
 }
 
 void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e) {
   const uint64_t now_ns = admission_now(a);
   const bool ran = e->state == RN_ENTRY_PLACED;
-  struct rn_desk *d = e->desk;
+  struct rn_wait_method *m = e->method;
   if (e->is_claim)
     return;
   const bool missed =
-      rn_overload_given_up(&d->overload, &e->w, ran ? e->placed_ns : now_ns, now_ns);
+      rn_overload_given_up(&m->overload, &e->w, ran ? e->placed_ns : now_ns, now_ns);
   a->stats.expired += missed && !ran;
   if (ran)
     rn_admission_failed(a, e);
   /* A hidden queue of short jobs moves, and its calls are mute. Subscriptions and long polls differ
    * in that. */
   const bool is_still =
-      d->freed_ns < e->w.since_ns && d->overload.job_ns < (now_ns - e->w.since_ns) / 2;
-  d->limit.elsewhere = rn_places_marked(&a->places, d->method, e->w.since_ns);
-  if (!a->is_adaptive || d->declared != 0 || e->has_spoken ||
-      ((d->limit.most | d->limit.misses | d->limit.elsewhere) == 0 && is_still))
+      m->freed_ns < e->w.since_ns && m->overload.job_ns < (now_ns - e->w.since_ns) / 2;
+  m->limit.elsewhere = rn_slots_marked(&a->slots, m->name_hash, e->w.since_ns);
+  if (!a->is_adaptive || m->declared.count != 0 || e->has_spoken ||
+      ((m->limit.most | m->limit.misses | m->limit.elsewhere) == 0 && is_still))
     return;
   /* Silent callers that have waited at a dispatcher give up at any age here. */
-  if (!ran || !(missed || (e->w.is_silent && now_ns - e->placed_ns > d->limit.base_ns)))
+  if (!ran || !(missed || (e->w.is_silent && now_ns - e->placed_ns > m->limit.base_ns)))
     return;
-  d->limits_silent = e->w.is_silent || (d->limits_silent && d->limit.most != 0);
-  rn_limit_missed(&d->limit, sample_of(e), now_ns - e->w.since_ns, now_ns);
+  m->limits_silent = e->w.is_silent || (m->limits_silent && m->limit.most != 0);
+  rn_limit_missed(&m->limit, sample_of(e), now_ns - e->w.since_ns, now_ns);
 }
 
 /* ---- the backlog ---- */
 
-/* Until then the desk's calls end as often as its job time promises. Later, a long job is in the
+/* Until then the method's calls end as often as its job time promises. Later, a long job is in the
  * way, and the backlog is better off elsewhere. */
-static uint64_t moves_until_ns(const struct rn_desk *d) {
-  return d->freed_ns + BACKLOG_NS + 2 * d->overload.job_ns;
+static uint64_t moves_until_ns(const struct rn_wait_method *m) {
+  return m->freed_ns + BACKLOG_NS + 2 * m->overload.job_ns;
 }
 
-/* How many calls of e's dispatcher may wait here: what the desk finishes in two round trips. */
+/* How many calls of e's dispatcher may wait here: what the method finishes in two round trips. */
 static uint32_t backlog_most(const struct rn_admission *a, const struct rn_entry *e) {
-  const struct rn_desk *d = e->desk;
+  struct rn_wait_method *m = e->method;
   const uint64_t trip_ns = a->p.ops->rtt_ns(a->p.ctx, e) + TRIP_MORE_NS;
-  const uint64_t job_ns = d->overload.job_ns + 1;
-  if (d->freed_ns == 0 || d->limit.most != 0 || job_ns > BACKLOG_TRIPS * trip_ns ||
-      admission_now(a) >= moves_until_ns(d))
+  const uint64_t job_ns = m->overload.job_ns + 1;
+  if (m->freed_ns == 0 || m->limit.most != 0 || job_ns > BACKLOG_TRIPS * trip_ns ||
+      admission_now(a) >= moves_until_ns(m))
     return 0;
-  const uint64_t most = (2 * trip_ns * admission_size(a, d).places + job_ns - 1) / job_ns;
+  const uint64_t most = (2 * trip_ns * admission_size(a, m).slots + job_ns - 1) / job_ns;
   return most < UINT32_MAX ? (uint32_t)most : UINT32_MAX;
 }
 
-static uint32_t backlog_of(const struct rn_desk *d) { return d->queue.count - d->claims; }
+/* When a dispatcher's call that waits here goes back. The lcore that has invited it may have seen
+ * quick jobs while this one has seen none. */
+static uint64_t turned_back_ns(const struct rn_admission *a, const struct rn_entry *e) {
+  const uint64_t now_ns = admission_now(a), usual_ns = moves_until_ns(e->method);
+  if (e->is_guest)
+    return now_ns + GUEST_NS;
+  if (e->is_for_backlog && now_ns >= usual_ns)
+    return now_ns + BACKLOG_NS + (e->w.rtt_ns + TRIP_MORE_NS) * 2 * BACKLOG_TRIPS;
+  return usual_ns;
+}
+
+static uint32_t backlog_of(const struct rn_wait_method *m) { return m->queue.count - m->claims; }
 
 static void on_timer(struct rn_timer *t) {
   struct rn_entry *e = RN_LIST_ENTRY(t, struct rn_entry, timer);
-  struct rn_admission *a = e->desk->admission;
+  struct rn_admission *a = e->method->admission;
   const uint64_t now_ns = admission_now(a);
-  if (!e->is_claim && !e->is_guest && now_ns < moves_until_ns(e->desk) &&
-      (e->desk->runners & a->open) != 0) {
-    rn_wheel_set(a->p.wheel, t, moves_until_ns(e->desk));
+  if (!e->is_claim && !e->is_guest && now_ns < moves_until_ns(e->method) &&
+      rn_bitset_meets(&e->method->threads, &a->open)) {
+    rn_wheel_set(a->p.wheel, t, moves_until_ns(e->method));
   } else if (!e->is_claim) {
     send_away(a, e, refusal(a, e, RN_TURNED_BACK));
-  } else if (e->state == RN_ENTRY_WAITING && e->desk->queue.moved_ns > e->w.since_ns) {
+  } else if (e->state == RN_ENTRY_WAITING && rn_queue_has_moved(&e->method->queue, &e->w)) {
     a->p.ops->grant(a->p.ctx, e);
   } else if (e->state == RN_ENTRY_WAITING) {
     rn_wheel_set(a->p.wheel, t, now_ns + RN_QUEUE_LOOK_NS);
@@ -207,53 +228,66 @@ static void on_timer(struct rn_timer *t) {
 /* ---- arriving ---- */
 
 static bool join(struct rn_admission *a, struct rn_entry *e, uint64_t turn_ns) {
-  struct rn_desk *d = e->desk;
-  if (!rn_queue_make_room(&d->queue, &e->w))
+  struct rn_wait_method *m = e->method;
+  if (!rn_queue_make_room(&m->queue, &e->w))
     return false;
   e->w.rtt_ns = a->p.ops->rtt_ns(a->p.ctx, e);
   e->state = RN_ENTRY_WAITING;
   rn_timer_init(&e->timer, on_timer);
   rn_list_init(&e->node);
-  rn_queue_join(&d->queue, &e->w, turn_ns);
-  if (rn_list_empty(&d->hungry))
-    rn_list_push_back(&a->hungry, &d->hungry);
-  a->places.is_due = true;
+  rn_queue_join_at(&m->queue, &e->w, turn_ns);
+  if (rn_list_empty(&m->hungry))
+    rn_list_push_back(&a->hungry, &m->hungry);
+  a->slots.is_due = true;
   return true;
 }
 
-enum rn_verdict rn_admission_claim(struct rn_admission *a, struct rn_entry *e, uint64_t age_ns) {
+static uint64_t turn_of_claim(const struct rn_admission *a, const struct rn_entry *e,
+                              int64_t age_ns) {
   const uint64_t now_ns = admission_now(a);
-  age_ns = age_ns < RN_CLAIM_AGE_NS ? age_ns : RN_CLAIM_AGE_NS;
   if (backlog_most(a, e) > 0) /* it must not overtake the calls of earlier claims */
-    age_ns = 0;
+    return now_ns;
+  if (age_ns >= 0) {
+    const uint64_t ago_ns = (uint64_t)age_ns < RN_CLAIM_AGE_NS ? (uint64_t)age_ns : RN_CLAIM_AGE_NS;
+    return now_ns > ago_ns ? now_ns - ago_ns : 0;
+  }
+  const uint64_t most_ns =
+      e->method->declared.count != 0 ? DELAY_JOBS * e->method->overload.job_ns : 0;
+  return now_ns + (-(uint64_t)age_ns < most_ns ? -(uint64_t)age_ns : most_ns);
+}
+
+enum rn_verdict rn_admission_claim(struct rn_admission *a, struct rn_entry *e, int64_t age_ns) {
+  const uint64_t now_ns = admission_now(a), turn_ns = turn_of_claim(a, e, age_ns);
   e->is_claim = true;
   e->w = (struct rn_queue_entry){ .since_ns = now_ns, .client = e->w.client };
-  if (!join(a, e, now_ns > age_ns ? now_ns - age_ns : 0))
+  if (!join(a, e, turn_ns))
     return RN_QUEUE_FULL;
-  rn_list_push_back(&e->desk->waiting_claims, &e->node);
+  rn_list_push_back(&e->method->waiting_claims, &e->node);
   rn_wheel_set(a->p.wheel, &e->timer, now_ns + RN_QUEUE_LOOK_NS / 2);
-  e->desk->claims++;
+  e->method->claims++;
   a->stats.claims++;
   return RN_WAITS;
 }
 
 static bool is_held(struct rn_queue_entry *w) {
   struct rn_entry *e = RN_LIST_ENTRY(w, struct rn_entry, w);
-  const struct rn_admission *a = e->desk->admission;
+  const struct rn_admission *a = e->method->admission;
   if (!e->is_claim && a->p.ops->is_stalled != NULL && a->p.ops->is_stalled(a->p.ctx, e))
     return true;
-  if (admission_has_only_leavers(a, e->desk) &&
-      (a->p.ops->last_resorts(a->p.ctx, e) & a->open) == 0)
-    return true;
+  if (admission_has_only_leavers(a, e->method)) {
+    const struct rn_bitset admitting = a->p.ops->last_resorts(a->p.ctx, e);
+    if (!rn_bitset_meets(&admitting, &a->open))
+      return true;
+  }
   if (!e->is_stream) /* a stream stays open for as long as its client likes */
     return false;
-  const struct desk_size s = admission_size(a, e->desk);
+  const struct method_size s = admission_size(a, e->method);
   return s.open_left > 0 && s.open_left <= s.open_most >> RESERVE_SHIFT &&
          a->p.ops->has_many(a->p.ctx, e, s.open_left);
 }
 
-static struct rn_entry *grant_of(const struct rn_desk *d, uint32_t client) {
-  for (struct rn_list *n = d->granted.next; n != &d->granted; n = n->next) {
+static struct rn_entry *grant_of(const struct rn_wait_method *m, uint32_t client) {
+  for (struct rn_list *n = m->granted.next; n != &m->granted; n = n->next) {
     struct rn_entry *claim = RN_LIST_ENTRY(n, struct rn_entry, node);
     if (claim->w.client == client)
       return claim;
@@ -261,16 +295,23 @@ static struct rn_entry *grant_of(const struct rn_desk *d, uint32_t client) {
   return NULL;
 }
 
-/* Ends the claim. e takes its place over, unless it has none, or its runner has left. */
+static uint32_t grants_of(const struct rn_wait_method *m, uint32_t client) {
+  uint32_t count = 0;
+  for (struct rn_list *n = m->granted.next; n != &m->granted && count < TICKETS_MOST; n = n->next)
+    count += RN_LIST_ENTRY(n, struct rn_entry, node)->w.client == client;
+  return count;
+}
+
+/* Ends the claim. e takes its slot over, unless it has none, or its thread has left. */
 static void use_grant(struct rn_admission *a, struct rn_entry *e, struct rn_entry *claim) {
-  if (claim->has_runner && e->desk->runners != 0 &&
-      (admission_runners(a, e->desk) >> claim->runner & 1) != 0) {
-    e->runner = claim->runner;
-    e->has_place = claim->has_place;
+  if (ticket_close(a, claim) && claim->has_thread && e->method->threads.count != 0 &&
+      rn_bitset_has(admission_threads(a, e->method), claim->thread)) {
+    e->thread = claim->thread;
+    e->has_slot = claim->has_slot;
     e->group = claim->group;
     e->among = claim->among;
-    e->has_runner = true;
-    claim->has_runner = false;
+    e->has_thread = true;
+    claim->has_thread = false;
   }
   a->lapsed[e->w.client % RN_LAPSED] = false;
   send_away(a, claim, RN_PLACED);
@@ -284,35 +325,37 @@ static enum rn_verdict placed(const struct rn_admission *a, struct rn_entry *e) 
 
 static __attribute__((noinline)) enum rn_verdict arrive(struct rn_admission *a,
                                                         struct rn_entry *e) {
-  struct rn_desk *d = e->desk;
-  struct rn_entry *claim = grant_of(d, e->w.client);
+  struct rn_wait_method *m = e->method;
+  struct rn_entry *claim = e->ticket == 0 ? grant_of(m, e->w.client) : NULL;
   if (claim != NULL)
     use_grant(a, e, claim);
+  const bool is_invited = claim != NULL || (e->ticket != 0 && ticket_redeem(a, e));
+  e->ticket = 0;
   /* A grant allows several calls, which the dispatcher's next claim may have overtaken. */
-  const struct rn_entry *first = rn_desk_first(d);
+  const struct rn_entry *first = rn_wait_method_first(m);
   const bool is_next = first == NULL || !rn_admission_is_due(a) ||
                        (first->is_claim && first->w.client == e->w.client);
-  if (e->has_runner || (!is_held(&e->w) && is_next && admission_take(a, e, e->w.since_ns)))
+  if (e->has_thread || (!is_held(&e->w) && is_next && admission_take(a, e, e->w.since_ns)))
     return placed(a, e);
-  a->stats.limited += d->limit.most != 0;
-  if (rn_limit_is_for_all(&d->limit))
-    rn_places_mark(&a->places, d->method, d->limit.most / RN_LIMIT_ONE, admission_now(a));
+  a->stats.limited += m->limit.most != 0;
+  if (rn_limit_is_for_all(&m->limit))
+    rn_slots_mark(&a->slots, m->name_hash, m->limit.most / RN_LIMIT_ONE, admission_now(a));
   const uint32_t most = e->no_queue && !e->is_guest ? backlog_most(a, e) : UINT32_MAX;
-  if (most == 0 || (claim == NULL && backlog_of(d) >= most))
+  if (!e->is_for_backlog && (most == 0 || (!is_invited && backlog_of(m) >= most)))
     return refusal(a, e, RN_TURNED_BACK);
   if (!join(a, e, e->w.since_ns))
     return refusal(a, e, RN_QUEUE_FULL);
   if (e->no_queue)
-    rn_wheel_set(a->p.wheel, &e->timer,
-                 e->is_guest ? admission_now(a) + GUEST_NS : moves_until_ns(d));
+    rn_wheel_set(a->p.wheel, &e->timer, turned_back_ns(a, e));
   a->stats.waiting++;
   a->stats.waited++;
   return RN_WAITS;
 }
 
 enum rn_verdict rn_admission_call(struct rn_admission *a, struct rn_entry *e) {
-  const struct rn_desk *d = e->desk;
-  if ((d->queue.count | d->promised) == 0 && !e->is_stream && admission_take(a, e, e->w.since_ns))
+  const struct rn_wait_method *m = e->method;
+  if ((m->queue.count | m->promised | e->ticket) == 0 && !e->is_stream &&
+      admission_take(a, e, e->w.since_ns))
     return placed(a, e);
   return arrive(a, e);
 }
@@ -322,27 +365,30 @@ enum rn_verdict rn_admission_call(struct rn_admission *a, struct rn_entry *e) {
 /* The claim has left the queue. */
 static void grant(struct rn_admission *a, struct rn_entry *e, uint32_t room) {
   const uint64_t now_ns = admission_now(a), rtt_ns = a->p.ops->rtt_ns(a->p.ctx, e);
-  if (e->has_runner &&
-      (e->only_asks || backlog_most(a, e) > 0 || a->lapsed[e->w.client % RN_LAPSED] ||
-       grant_of(e->desk, e->w.client) != NULL))
+  const uint32_t earlier = grants_of(e->method, e->w.client);
+  e->is_for_backlog = backlog_most(a, e) > 0;
+  if (e->has_thread &&
+      (e->only_asks || e->is_for_backlog || a->lapsed[e->w.client % RN_LAPSED] || earlier > 0))
     admission_give(a, e);
   e->state = RN_ENTRY_GRANTED;
   e->room = (uint16_t)(room < GRANT_ROOM_MOST ? room : GRANT_ROOM_MOST);
-  e->desk->promised += e->room;
-  rn_list_push_back(&e->desk->granted, &e->node);
+  e->method->promised += e->room;
+  rn_list_push_back(&e->method->granted, &e->node);
+  if (earlier < TICKETS_MOST)
+    ticket_open(a, e);
   rn_wheel_set(a->p.wheel, &e->timer,
                now_ns + RN_GRANT_NS + 4 * (rtt_ns < RN_GRANT_NS ? rtt_ns : RN_GRANT_NS));
   a->p.ops->grant(a->p.ctx, e);
 }
 
-static uint32_t backlog_room(const struct rn_desk *d, uint32_t most) {
-  const uint32_t has = backlog_of(d) + d->promised;
+static uint32_t backlog_room(const struct rn_wait_method *m, uint32_t most) {
+  const uint32_t has = backlog_of(m) + m->promised;
   return has < most ? most - has : 0;
 }
 
-/* e has got a runner. A claim also learns of its part of the further room. */
+/* e has got a thread. A claim also learns of its part of the further room. */
 static void serve(struct rn_admission *a, struct rn_entry *e) {
-  struct rn_desk *d = e->desk;
+  struct rn_wait_method *m = e->method;
   const uint64_t now_ns = admission_now(a);
   rn_queue_serve(&e->w);
   waits_no_more(a, e);
@@ -351,19 +397,19 @@ static void serve(struct rn_admission *a, struct rn_entry *e) {
     a->p.ops->start(a->p.ctx, e);
     return;
   }
-  const uint32_t free = admission_size(a, d).free,
-                 room = rn_limit_room(&d->limit, d->running, now_ns);
-  const uint64_t more = (uint64_t)(free < room ? free : room) + backlog_room(d, backlog_most(a, e));
-  const uint64_t part = more / (d->queue.turns.callers + 1);
+  const uint32_t free = admission_size(a, m).free,
+                 room = rn_limit_room(&m->limit, m->running, now_ns);
+  const uint64_t more = (uint64_t)(free < room ? free : room) + backlog_room(m, backlog_most(a, e));
+  const uint64_t part = more / (m->queue.turns.callers + 1);
   grant(a, e, part < GRANT_ROOM_MOST ? 1 + (uint32_t)part : GRANT_ROOM_MOST);
 }
 
-/* Grants the oldest claim without a place, if half of the backlog is gone. */
-static bool refill_backlog(struct rn_admission *a, struct rn_desk *d) {
-  if (d->claims == 0)
+/* Grants the oldest claim without a slot, if half of the backlog is gone. */
+static bool refill_backlog(struct rn_admission *a, struct rn_wait_method *m) {
+  if (m->claims == 0)
     return false;
-  struct rn_entry *e = RN_LIST_ENTRY(d->waiting_claims.next, struct rn_entry, node);
-  const uint32_t most = backlog_most(a, e), room = backlog_room(d, most);
+  struct rn_entry *e = RN_LIST_ENTRY(m->waiting_claims.next, struct rn_entry, node);
+  const uint32_t most = backlog_most(a, e), room = backlog_room(m, most);
   if (room == 0 || room < most / 2)
     return false;
   rn_queue_leave(&e->w);
@@ -372,59 +418,63 @@ static bool refill_backlog(struct rn_admission *a, struct rn_desk *d) {
   return true;
 }
 
-/* Handles one entry of the desk. False: all of them have to wait. */
-static bool feed_desk(struct rn_admission *a, struct rn_desk *d) {
-  struct rn_queue_entry *w = rn_queue_choose(&d->queue, &d->overload);
-  if ((d->limit.most != 0 || a->on_trial != 0 || !rn_list_empty(&d->queue.held)) &&
+/* Handles one entry of the method. False: all of them have to wait. */
+static bool feed_method(struct rn_admission *a, struct rn_wait_method *m) {
+  struct rn_queue_entry *w = rn_queue_choose(&m->queue, &m->overload);
+  if ((m->limit.most != 0 || a->on_trial.count != 0 || !rn_list_empty(&m->queue.held)) &&
       !rn_timer_is_set(&a->look))
     rn_wheel_set(a->p.wheel, &a->look, admission_now(a) + RN_QUEUE_LOOK_NS);
-  /* A call without time would only take the hidden place of a call on another lcore. */
+  /* A call without time would only take the hidden slot of a call on another lcore. */
   if (w == NULL ||
-      (w->turn_ns > admission_now(a) && d->running > 0 && rn_limit_is_for_all(&d->limit)))
+      (w->turn_ns > admission_now(a) && m->running > 0 && rn_limit_is_for_all(&m->limit)))
     return false;
   struct rn_entry *e = RN_LIST_ENTRY(w, struct rn_entry, w);
   if (admission_take(a, e, w->turn_ns)) {
     serve(a, e);
     return true;
   }
-  if (refill_backlog(a, d))
+  if (refill_backlog(a, m))
     return true;
-  if (admission_want(a, d, w->turn_ns))
-    d->queue.moved_ns = admission_now(a);
+  if (admission_want(a, m, w->turn_ns))
+    m->queue.moved_ns = admission_now(a);
   return false;
 }
 
-/* Desks that share places take turns: one that was fed goes behind the others. */
+/* Methods that share slots take turns: one that was fed goes behind the others. */
 uint32_t rn_admission_feed(struct rn_admission *a) {
   struct rn_list unfed;
   uint32_t fed = 0;
   rn_list_init(&unfed);
   a->is_tight = false;
-  rn_places_begin(&a->places);
+  rn_slots_begin(&a->slots);
+  for (struct rn_entry *claim; (claim = ticket_redeemed(a)) != NULL;) {
+    a->lapsed[claim->w.client % RN_LAPSED] = false;
+    send_away(a, claim, RN_PLACED);
+  }
   while (fed < FED_AT_ONCE && !rn_list_empty(&a->hungry)) {
-    struct rn_desk *d = RN_LIST_ENTRY(a->hungry.next, struct rn_desk, hungry);
-    const bool was_fed = feed_desk(a, d);
+    struct rn_wait_method *m = RN_LIST_ENTRY(a->hungry.next, struct rn_wait_method, hungry);
+    const bool was_fed = feed_method(a, m);
     fed += was_fed;
-    rn_list_remove(&d->hungry);
-    if (d->queue.count > 0)
-      rn_list_push_back(was_fed ? &a->hungry : &unfed, &d->hungry);
+    rn_list_remove(&m->hungry);
+    if (m->queue.count > 0)
+      rn_list_push_back(was_fed ? &a->hungry : &unfed, &m->hungry);
   }
   rn_list_append(&unfed, &a->hungry);
   rn_list_append(&a->hungry, &unfed);
-  rn_places_end(&a->places);
-  a->places.is_due |= fed > 0 && !rn_list_empty(&a->hungry);
+  rn_slots_end(&a->slots);
+  a->slots.is_due |= fed > 0 && !rn_list_empty(&a->hungry);
   return fed;
 }
 
 int rn_admission_check(const struct rn_admission *a) {
   uint64_t entries = 0, calls = 0;
   for (const struct rn_list *n = a->hungry.next; n != &a->hungry; n = n->next) {
-    const struct rn_desk *d = RN_LIST_ENTRY(n, struct rn_desk, hungry);
-    RN_REQUIRE(d->queue.count > 0 && rn_queue_check(&d->queue) == RN_OK);
-    RN_REQUIRE((d->claims == 0) == rn_list_empty(&d->waiting_claims));
-    RN_REQUIRE((d->promised == 0) == rn_list_empty(&d->granted));
-    entries += d->queue.count;
-    calls += backlog_of(d);
+    const struct rn_wait_method *m = RN_LIST_ENTRY(n, struct rn_wait_method, hungry);
+    RN_REQUIRE(m->queue.count > 0 && rn_queue_check(&m->queue) == RN_OK);
+    RN_REQUIRE((m->claims == 0) == rn_list_empty(&m->waiting_claims));
+    RN_REQUIRE((m->promised == 0) == rn_list_empty(&m->granted));
+    entries += m->queue.count;
+    calls += backlog_of(m);
   }
   RN_REQUIRE(entries == a->p.waiting->used && calls == a->stats.waiting);
   return RN_OK;

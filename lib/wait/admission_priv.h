@@ -1,5 +1,5 @@
-/* lib/wait/admission_priv.h: what admission_places.c (runners and their places) offers to
- * admission.c (queues and claims). */
+/* lib/wait/admission_priv.h: what admission_slots.c (threads and their slots) and
+ * admission_tickets.c offer to admission.c (queues and claims). */
 #pragma once
 #include "wait/admission.h"
 
@@ -9,28 +9,47 @@ static inline uint64_t admission_now(const struct rn_admission *a) {
   return rn_wheel_now(a->p.wheel);
 }
 
-/* The runners that may get the desk's calls now. */
-static inline uint64_t admission_runners(const struct rn_admission *a, const struct rn_desk *d) {
-  const uint64_t open = (d->runners != 0 ? d->runners : d->leavers) & a->open;
-  const uint64_t good = open & ~d->barred;
-  return good != 0 ? good : open;
+/* Internal: makes m->usable and m->only. */
+void admission_survey(const struct rn_admission *a, struct rn_wait_method *m);
+
+/* The threads that may get the method's calls now. */
+static inline const struct rn_bitset *admission_threads(const struct rn_admission *a,
+                                                        struct rn_wait_method *m) {
+  if (m->version != a->version)
+    admission_survey(a, m);
+  return &m->usable;
 }
 
 static inline bool admission_has_only_leavers(const struct rn_admission *a,
-                                              const struct rn_desk *d) {
-  return d->runners == 0 && (d->leavers & a->open) != 0;
+                                              struct rn_wait_method *m) {
+  return m->threads.count == 0 && admission_threads(a, m)->count > 0;
 }
 
-/* Gives e the least busy runner that has all which e needs. False: there is none. */
+/* Gives e the least busy thread that has all which e needs. False: there is none. */
 bool admission_take(struct rn_admission *a, struct rn_entry *e, uint64_t turn_ns);
-/* Gives back e's runner and places. */
+/* Gives back e's thread and slots. */
 void admission_give(struct rn_admission *a, struct rn_entry *e);
-/* In a pass: tells the other lcores what the desk waits for. Returns as rn_places_want. */
-bool admission_want(struct rn_admission *a, const struct rn_desk *d, uint64_t turn_ns);
+/* In a pass: tells the other lcores what the method waits for. Returns as rn_slots_want. */
+bool admission_want(struct rn_admission *a, struct rn_wait_method *m, uint64_t turn_ns);
 
-/* The sums of a desk's open runners. */
-struct desk_size {
-  uint32_t places, free;         /* a runner that declares nothing counts with its open calls */
+/* Whether a slot that the method waits for was given back since the last pass. */
+bool admission_was_passed(const struct rn_admission *a, struct rn_wait_method *m);
+/* e holds the slots of a claim at e->thread. Seats it there, or else gives them back. */
+void admission_inherit(struct rn_admission *a, struct rn_entry *e);
+
+/* Lets a call of any lcore take a granted claim over, if it has a ticket and the table has room. */
+void ticket_open(struct rn_admission *a, struct rn_entry *claim);
+/* Ends that. False: a call has been faster, and has the claim's slots. */
+bool ticket_close(struct rn_admission *a, struct rn_entry *claim);
+/* Whether the ticket of a call was open. The call has a thread then, if its claim had one that is
+ * still fit for it. */
+bool ticket_redeem(struct rn_admission *a, struct rn_entry *e);
+/* A claim of this lcore whose ticket was redeemed; NULL: there is none. */
+struct rn_entry *ticket_redeemed(const struct rn_admission *a);
+
+/* The sums of a method's open threads. */
+struct method_size {
+  uint32_t slots, free;          /* a thread that declares nothing counts with its open calls */
   uint32_t open_most, open_left; /* open calls */
 };
-struct desk_size admission_size(const struct rn_admission *a, const struct rn_desk *d);
+struct method_size admission_size(const struct rn_admission *a, struct rn_wait_method *m);

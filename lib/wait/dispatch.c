@@ -1,4 +1,4 @@
-/* lib/wait/dispatch.c: lines and their jobs. */
+/* lib/wait/dispatch.c: queues and their jobs. */
 #include "wait/dispatch_priv.h"
 
 #include "util/err.h"
@@ -7,25 +7,25 @@
 #include "util/share.h"
 #include "util/slab.h"
 
-#define REFUSALS_MOST   2u /* after these, claims find a place sooner than further tries */
+#define REFUSALS_MOST   2u /* after these, claims find a slot sooner than further tries */
 #define STARTED_AT_ONCE 1024u
 #define COUNTED_MANY    64u
 #define SORTED_AT_ONCE  256u
-#define BELL_NS         UINT64_C(500000)     /* for places that another lcore gives back */
+#define LINGER_NS       UINT64_C(2000000000) /* claims on a board outlast the jobs by this much */
 #define UNSEEN_NS       UINT64_C(1000000000) /* a post outlasts its worker by this much */
 
 /* ---- memory ---- */
 
 struct layout {
-  size_t waiting, lines, posts, total;
+  size_t waiting, queues, posts, total;
 };
 
 static struct layout layout_of(const struct rn_dispatch_limits *lim) {
   struct layout l;
   size_t at = sizeof(struct rn_dispatch);
   l.waiting = rn_place(&at, rn_share_footprint(lim->clients));
-  l.lines = rn_place(&at, rn_slab_footprint(sizeof(struct rn_line), lim->lines));
-  l.posts = rn_place(&at, rn_slab_footprint(sizeof(struct rn_post), lim->posts + lim->lines));
+  l.queues = rn_place(&at, rn_slab_footprint(sizeof(struct rn_dispatch_queue), lim->queues));
+  l.posts = rn_place(&at, rn_slab_footprint(sizeof(struct rn_post), lim->posts + lim->queues));
   l.total = rn_round64(at);
   return l;
 }
@@ -35,6 +35,12 @@ size_t rn_dispatch_footprint(const struct rn_dispatch_limits *lim) { return layo
 static void on_pass(struct rn_timer *t);
 static bool is_held(struct rn_queue_entry *w);
 static void on_refuse(struct rn_queue_entry *w, enum rn_verdict why);
+
+static bool was_passed(const struct rn_queue_entry *w) {
+  const struct rn_dispatch_queue *q = RN_LIST_ENTRY(w->queue, struct rn_dispatch_queue, jobs);
+  return (q->board != NULL && atomic_load(&q->board->served_ns) > w->since_ns) ||
+         (q->is_counted && posts_were_passed(q));
+}
 
 struct rn_dispatch *rn_dispatch_init(void *mem, const struct rn_dispatch_params *p) {
   const struct rn_dispatch_limits *lim = &p->limits;
@@ -48,33 +54,39 @@ struct rn_dispatch *rn_dispatch_init(void *mem, const struct rn_dispatch_params 
   d->queues.wheel = p->wheel;
   d->queues.is_held = is_held;
   d->queues.refuse = on_refuse;
-  rn_places_init(&d->places, &p->places);
+  d->queues.was_passed = was_passed;
+  rn_rng_init(&d->rng, p->seed);
+  rn_slots_init(&d->slots, &p->slots);
   rn_share_init(base + l.waiting, &share, &d->queues.share);
-  rn_slab_init(base + l.lines, sizeof(struct rn_line), lim->lines, &d->lines);
-  rn_slab_init(base + l.posts, sizeof(struct rn_post), lim->posts + lim->lines, &d->posts);
+  rn_slab_init(base + l.queues, sizeof(struct rn_dispatch_queue), lim->queues, &d->queue_slab);
+  rn_slab_init(base + l.posts, sizeof(struct rn_post), lim->posts + lim->queues, &d->posts);
   rn_list_init(&d->standing);
   rn_list_init(&d->counted);
+  rn_list_init(&d->lingering);
   rn_list_init(&d->empty);
+  rn_list_init(&d->offers);
   rn_timer_init(&d->pass, on_pass);
+  rn_timer_init(&d->offer_ends, posts_on_offer_ends);
   return d;
 }
 
-/* ---- lines ---- */
+/* ---- queues ---- */
 
-static struct rn_line *line_at(const struct rn_list *n) {
-  return RN_LIST_ENTRY(n, struct rn_line, node);
+static struct rn_dispatch_queue *queue_at(const struct rn_list *n) {
+  return RN_LIST_ENTRY(n, struct rn_dispatch_queue, node);
 }
 
-static struct rn_line **line_link(struct rn_dispatch *d, uint64_t id) {
-  struct rn_line **link = &d->line_chains[id % (sizeof(d->line_chains) / sizeof(struct rn_line *))];
+static struct rn_dispatch_queue **queue_link(struct rn_dispatch *d, uint64_t id) {
+  struct rn_dispatch_queue **link =
+      &d->queue_chains[id % (sizeof(d->queue_chains) / sizeof(struct rn_dispatch_queue *))];
   while (*link != NULL && (*link)->id != id)
     link = &(*link)->chain;
   return link;
 }
 
 static bool stands(struct rn_dispatch *d, uint64_t id) {
-  const struct rn_line *l = *line_link(d, id);
-  return l != NULL && rn_queue_is_ready(&l->queue);
+  const struct rn_dispatch_queue *q = *queue_link(d, id);
+  return q != NULL && rn_queue_is_ready(&q->jobs);
 }
 
 static bool has_many_counted(const struct rn_dispatch *d) {
@@ -85,43 +97,73 @@ static bool has_many_counted(const struct rn_dispatch *d) {
 }
 
 /* Jobs wait for `most` before any worker has seen them, so their names may be made up. If many such
- * lines stand, further methods share one line of their route. */
-static uint64_t line_id_of(struct rn_dispatch *d, const struct rn_dispatch_job *job, uint64_t pin) {
+ * queues stand, further methods share one queue of their route. */
+static uint64_t queue_id_of(struct rn_dispatch *d, const struct rn_dispatch_job *job,
+                            uint64_t pin) {
   const uint64_t own = job->method + pin + (job->most != 0);
   const bool shares = job->most != 0 && !job->was_full && !stands(d, own) && has_many_counted(d);
   return shares ? job->counts + pin : own;
 }
 
-static void on_timer(struct rn_timer *t) { line_run(RN_LIST_ENTRY(t, struct rn_line, timer)); }
-
-/* Finds or makes the line; NULL: all lines stand. */
-static struct rn_line *line_of(struct rn_dispatch *d, const struct rn_dispatch_job *job) {
-  const uint64_t id = line_id_of(d, job, job->pin);
-  struct rn_line *l = *line_link(d, id);
-  if (l != NULL)
-    return l;
-  l = rn_slab_take(d->lines);
-  if (l == NULL && rn_list_empty(&d->empty))
-    return NULL;
-  if (l == NULL) {
-    l = line_at(d->empty.next);
-    rn_list_remove(&l->node);
-    *line_link(d, l->id) = l->chain;
-  }
-  *l = (struct rn_line){
-    .d = d, .id = id, .is_counted = job->most != 0, .is_of_route = id == job->counts + job->pin
-  };
-  rn_list_init(&l->posts);
-  rn_timer_init(&l->timer, on_timer);
-  rn_queue_init(&l->queue, &d->queues);
-  rn_list_push_back(&d->empty, &l->node);
-  *line_link(d, id) = l;
-  return l;
+static void queue_move(struct rn_dispatch_queue *q, struct rn_list *to) {
+  struct rn_dispatch *d = q->d;
+  d->lingering_count -= q->lingers;
+  q->lingers = to == &d->lingering;
+  d->lingering_count += q->lingers;
+  rn_list_remove(&q->node);
+  rn_list_push_back(to, &q->node);
 }
 
-static void line_move(struct rn_line *l, struct rn_list *to) {
-  rn_list_remove(&l->node);
-  rn_list_push_back(to, &l->node);
+/* The queue has no jobs, and gives up its claims and its board. */
+static void queue_retire(struct rn_dispatch_queue *q) {
+  posts_drop(q, UINT64_MAX);
+  if (q->board != NULL) {
+    board_tell(q);
+    board_leave(q);
+  }
+  rn_wheel_cancel(q->d->p.wheel, &q->timer);
+  queue_move(q, &q->d->empty);
+}
+
+static void on_timer(struct rn_timer *t) {
+  struct rn_dispatch_queue *q = RN_LIST_ENTRY(t, struct rn_dispatch_queue, timer);
+  if (!q->lingers)
+    queue_run(q);
+  else if (rn_board_others_wait(q->board, &q->d->slots))
+    rn_wheel_set(q->d->p.wheel, t, dispatch_now(q->d) + LINGER_NS);
+  else
+    queue_retire(q);
+}
+
+/* Finds or makes the queue; NULL: all queues stand. */
+static struct rn_dispatch_queue *queue_of(struct rn_dispatch *d,
+                                          const struct rn_dispatch_job *job) {
+  const uint64_t id = queue_id_of(d, job, job->pin);
+  struct rn_dispatch_queue *q = *queue_link(d, id);
+  if (q != NULL)
+    return q;
+  q = rn_slab_take(d->queue_slab);
+  if (q == NULL && rn_list_empty(&d->empty) && d->lingering_count > 0)
+    queue_retire(queue_at(d->lingering.next));
+  if (q == NULL && rn_list_empty(&d->empty))
+    return NULL;
+  if (q == NULL) {
+    q = queue_at(d->empty.next);
+    rn_list_remove(&q->node);
+    *queue_link(d, q->id) = q->chain;
+  }
+  *q = (struct rn_dispatch_queue){ .d = d,
+                                   .id = id,
+                                   .counts = job->counts,
+                                   .is_counted = job->most != 0,
+                                   .is_pinned = job->is_pinned,
+                                   .is_of_route = id == job->counts + job->pin };
+  rn_list_init(&q->posts);
+  rn_timer_init(&q->timer, on_timer);
+  rn_queue_init(&q->jobs, &d->queues);
+  rn_list_push_back(&d->empty, &q->node);
+  *queue_link(d, id) = q;
+  return q;
 }
 
 static void set_sooner(struct rn_dispatch *d, struct rn_timer *t, uint64_t after_ns) {
@@ -131,31 +173,46 @@ static void set_sooner(struct rn_dispatch *d, struct rn_timer *t, uint64_t after
 }
 
 static void want_pass(struct rn_dispatch *d) {
-  d->places.is_due = true;
+  d->slots.is_due = true;
   set_sooner(d, &d->pass, 0);
 }
 
-void line_wake(struct rn_line *l, uint64_t after_ns) { set_sooner(l->d, &l->timer, after_ns); }
-
-/* The line is about to get a job. */
-static void line_stand(struct rn_line *l) {
-  if (rn_queue_is_ready(&l->queue))
-    return;
-  l->stands_ns = l->alive_ns = dispatch_now(l->d);
-  line_move(l, l->is_counted ? &l->d->counted : &l->d->standing);
-  line_wake(l, 0);
+void dispatch_heed_bell(struct rn_dispatch *d) {
+  if (d->slots.is_due)
+    set_sooner(d, &d->pass, 0);
 }
 
-/* The line has no more jobs. */
-static void line_rest(struct rn_line *l) {
-  posts_drop(l, UINT64_MAX);
-  rn_wheel_cancel(l->d->p.wheel, &l->timer);
-  line_move(l, &l->d->empty);
+void queue_wake(struct rn_dispatch_queue *q, uint64_t after_ns) {
+  if (!q->lingers)
+    set_sooner(q->d, &q->timer, after_ns);
+}
+
+/* The queue is about to get a job. */
+static void queue_stand(struct rn_dispatch_queue *q) {
+  if (rn_queue_is_ready(&q->jobs))
+    return;
+  q->stands_ns = q->alive_ns = dispatch_now(q->d);
+  queue_move(q, q->is_counted ? &q->d->counted : &q->d->standing);
+  board_join(q);
+  queue_wake(q, 0);
+}
+
+/* The queue has no more jobs. */
+static void queue_rest(struct rn_dispatch_queue *q) {
+  if (q->board == NULL) {
+    queue_retire(q);
+    return;
+  }
+  board_show(q, NULL);
+  posts_linger(q);
+  board_tell(q);
+  queue_move(q, &q->d->lingering);
+  rn_wheel_set(q->d->p.wheel, &q->timer, dispatch_now(q->d) + LINGER_NS);
 }
 
 void rn_dispatch_changed(struct rn_dispatch *d) {
   for (struct rn_list *n = d->standing.next; n != &d->standing; n = n->next)
-    line_wake(line_at(n), 0);
+    queue_wake(queue_at(n), 0);
   if (!rn_list_empty(&d->counted))
     want_pass(d);
 }
@@ -171,19 +228,32 @@ static bool is_stalled(const struct rn_dispatch *d, const struct rn_dispatch_job
 }
 
 static bool is_held(struct rn_queue_entry *w) {
-  return is_stalled(RN_LIST_ENTRY(w->queue, struct rn_line, queue)->d, job_of(w));
+  return is_stalled(RN_LIST_ENTRY(w->queue, struct rn_dispatch_queue, jobs)->d, job_of(w));
 }
 
-bool line_stands_at(struct rn_dispatch *d, const struct rn_dispatch_job *job, uint64_t key) {
-  return stands(d, line_id_of(d, job, key));
+bool queue_stands_at(struct rn_dispatch *d, const struct rn_dispatch_job *job, uint64_t key) {
+  return stands(d, queue_id_of(d, job, key));
+}
+
+/* An lcore reads a board that it does not use only after a worker was full. */
+static const struct rn_board *board_of(struct rn_dispatch *d, const struct rn_dispatch_job *job) {
+  const uint64_t id = queue_id_of(d, job, job->pin);
+  const struct rn_dispatch_queue *q = *queue_link(d, id);
+  if (q != NULL && q->board != NULL)
+    return q->board;
+  return job->was_full ? rn_board_find(d->p.boards, id) : NULL;
 }
 
 int rn_dispatch_choose(struct rn_dispatch *d, struct rn_dispatch_job *job,
                        struct rn_dispatch_choice *c) {
-  *c = (struct rn_dispatch_choice){ .count = RN_PLACES_NONE, .d = d, .job = job };
+  *c = (struct rn_dispatch_choice){ .count = RN_SLOTS_NONE, .d = d, .job = job };
   if (is_stalled(d, job) ||
-      (!job->is_pinned && (job->refusals >= REFUSALS_MOST || line_stands_at(d, job, job->pin))))
+      (!job->is_pinned && (job->refusals >= REFUSALS_MOST || queue_stands_at(d, job, job->pin))))
     return RN_ERR_AGAIN;
+  c->board = job->is_pinned ? NULL : board_of(d, job);
+  if (c->board != NULL && atomic_load(&c->board->waiting) != 0)
+    return RN_ERR_AGAIN;
+  c->allows_all = c->board == NULL && !job->is_pinned && (job->most | job->refused_by) == 0;
   const int err = d->p.ops->pick(d->p.ctx, job, c);
   return err == RN_ERR_NOENT && (job->refusals > 0 || job->has_waited || job->gone_ns != 0)
              ? RN_ERR_AGAIN
@@ -203,29 +273,32 @@ void rn_dispatch_refused(struct rn_dispatch *d, struct rn_dispatch_job *job, uin
 
 enum rn_verdict rn_dispatch_wait(struct rn_dispatch *d, struct rn_dispatch_job *job) {
   const uint64_t now_ns = dispatch_now(d);
-  struct rn_line *l = line_of(d, job);
+  struct rn_dispatch_queue *q = queue_of(d, job);
   /* Newer jobs must not have taken the room of one that comes back. */
-  if (l == NULL || (!job->has_waited && !rn_queue_make_room(&l->queue, &job->w))) {
+  if (q == NULL || (!job->has_waited && !rn_queue_make_room(&q->jobs, &job->w))) {
     d->stats.full++;
     return RN_QUEUE_FULL;
   }
-  line_stand(l);
-  /* An empty line has forgotten which workers rest, so a lone job would go round among them. */
+  queue_stand(q);
+  /* An empty queue has forgotten which workers rest, so a lone job would go round among them. */
   const bool pauses =
-      l->queue.count == 0 && job->has_waited && job->refused_by != 0 && !job->was_full;
-  rn_queue_join(&l->queue, &job->w, job->has_waited ? job->w.turn_ns : job->w.since_ns);
-  /* The first jobs of a batch pass no line, so a caller that has begun one alone has had a turn. */
-  if (l->queue.served_ns < l->stands_ns && l->queue.turns.callers == 1 && l->queue.count > 1)
-    l->queue.served = (struct rn_caller){ job->w.client, job->w.caller_key };
+      q->jobs.count == 0 && job->has_waited && job->refused_by != 0 && !job->was_full;
+  rn_queue_join(&q->jobs, &job->w, job->has_waited ? job->w.turn_ns : job->w.since_ns);
+  /* The first jobs of a batch pass no queue, so a caller that has begun one alone has had a
+   * turn. */
+  if (q->jobs.served_ns < q->stands_ns && q->jobs.turns.callers == 1 && q->jobs.count > 1)
+    q->jobs.served = (struct rn_caller){ job->w.client, job->w.caller_key };
   d->stats.waiting++;
   d->stats.waited += !job->has_waited;
   job->has_waited = true;
-  job->line_id = l->id;
-  l->has_places |= job->was_full;
-  if (job->refused_by != 0 && !l->is_of_route)
-    posts_refused(l, job);
+  job->queue_id = q->id;
+  q->has_slots |= job->was_full;
+  if (q->board != NULL)
+    board_show_newcomer(q);
+  if (job->refused_by != 0 && !q->is_of_route)
+    posts_refused(q, job);
   if (pauses)
-    rn_wheel_set(d->p.wheel, &l->timer, now_ns + RN_QUEUE_LOOK_NS / 4);
+    rn_wheel_set(d->p.wheel, &q->timer, now_ns + RN_QUEUE_LOOK_NS / 4);
   job->refused_by = 0;
   job->refusals = 0;
   return RN_WAITS;
@@ -238,66 +311,65 @@ static void waits_no_more(struct rn_dispatch *d, struct rn_dispatch_job *job) {
   job->started_ns = dispatch_now(d);
 }
 
-/* A job has left l without a worker. */
-static void line_shrinks(struct rn_line *l) {
-  if (l->is_counted)
-    want_pass(l->d);
-  if (l->queue.count == 0 && l != l->d->busy)
-    line_rest(l);
+/* A job has left q without a worker. */
+static void queue_shrinks(struct rn_dispatch_queue *q) {
+  if (q->is_counted)
+    want_pass(q->d);
+  if (q->jobs.count == 0 && q != q->d->busy)
+    queue_rest(q);
 }
 
 void rn_dispatch_leave(struct rn_dispatch *d, struct rn_dispatch_job *job) {
-  struct rn_line *l = RN_LIST_ENTRY(job->w.queue, struct rn_line, queue);
+  struct rn_dispatch_queue *q = RN_LIST_ENTRY(job->w.queue, struct rn_dispatch_queue, jobs);
   waits_no_more(d, job);
-  line_shrinks(l);
+  queue_shrinks(q);
 }
 
 void rn_dispatch_end(struct rn_dispatch *d, struct rn_dispatch_job *job, bool was_answered) {
-  struct rn_line *l = job->has_waited ? *line_link(d, job->line_id) : NULL;
+  struct rn_dispatch_queue *q = job->has_waited ? *queue_link(d, job->queue_id) : NULL;
   const uint64_t now_ns = dispatch_now(d);
   const bool waited = rn_job_waits(job);
-  if (l == NULL)
+  if (q == NULL)
     return;
   job->has_waited = false;
   if (waited)
     waits_no_more(d, job);
   if (was_answered)
-    rn_overload_answered(&l->overload, now_ns - job->started_ns);
-  else if (rn_overload_given_up(&l->overload, &job->w, job->started_ns, now_ns))
+    rn_overload_answered(&q->overload, now_ns - job->started_ns);
+  else if (rn_overload_given_up(&q->overload, &job->w, job->started_ns, now_ns))
     d->stats.expired += waited;
   if (waited)
-    line_shrinks(l);
+    queue_shrinks(q);
 }
 
 void rn_dispatch_give(struct rn_dispatch *d, uint32_t count) {
-  rn_places_give(&d->places, count);
-  if (d->places.is_due)
-    want_pass(d);
+  rn_slots_give(&d->slots, count);
+  dispatch_heed_bell(d);
 }
 
 bool rn_dispatch_others_wait(struct rn_dispatch *d, const struct rn_dispatch_job *job,
                              uint32_t count) {
-  const struct rn_line *own = *line_link(d, line_id_of(d, job, job->pin));
-  if (own != NULL && rn_queue_has_other(&own->queue, &job->w))
+  const struct rn_dispatch_queue *own = *queue_link(d, queue_id_of(d, job, job->pin));
+  if (own != NULL && rn_queue_has_other(&own->jobs, &job->w))
     return true;
-  if (count == RN_PLACES_NONE || !rn_dispatch_is_wanted(d, count))
+  if (count == RN_SLOTS_NONE || !rn_dispatch_is_wanted(d, count))
     return false;
   for (const struct rn_list *n = d->counted.next; n != &d->counted; n = n->next) {
-    const struct rn_queue *q = &line_at(n)->queue;
-    if (rn_queue_has_other(q, &job->w) && job_of(rn_queue_oldest(q))->counts == job->counts)
+    const struct rn_queue *jobs = &queue_at(n)->jobs;
+    if (rn_queue_has_other(jobs, &job->w) && job_of(rn_queue_oldest(jobs))->counts == job->counts)
       return true;
   }
-  return rn_places_is_wanted_elsewhere(&d->places, count);
+  return rn_slots_is_wanted_elsewhere(&d->slots, count);
 }
 
 /* ---- running ---- */
 
 static void on_refuse(struct rn_queue_entry *w, enum rn_verdict why) {
-  struct rn_line *l = RN_LIST_ENTRY(w->queue, struct rn_line, queue);
-  struct rn_dispatch *d = l->d;
+  struct rn_dispatch_queue *q = RN_LIST_ENTRY(w->queue, struct rn_dispatch_queue, jobs);
+  struct rn_dispatch *d = q->d;
   struct rn_dispatch_job *job = job_of(w);
   waits_no_more(d, job);
-  line_shrinks(l);
+  queue_shrinks(q);
   job->has_waited = false;
   d->stats.shed += why == RN_SHED;
   d->stats.expired += why == RN_EXPIRED;
@@ -305,155 +377,181 @@ static void on_refuse(struct rn_queue_entry *w, enum rn_verdict why) {
   d->p.ops->refuse(d->p.ctx, job, why);
 }
 
-/* Moves a job of l to the line in which it belongs now. It keeps its turn. False: it stays. */
-static bool change_line(struct rn_line *l, struct rn_dispatch_job *job) {
-  struct rn_line *own = line_of(l->d, job);
-  if (own == NULL || own == l)
+/* Moves a job of q to the queue in which it belongs now. It keeps its turn. False: it stays. */
+static bool change_queue(struct rn_dispatch_queue *q, struct rn_dispatch_job *job) {
+  struct rn_dispatch_queue *own = queue_of(q->d, job);
+  if (own == NULL || own == q)
     return false;
   rn_queue_leave(&job->w);
-  line_stand(own);
-  rn_queue_join(&own->queue, &job->w, job->w.turn_ns);
-  job->line_id = own->id;
+  queue_stand(own);
+  rn_queue_join(&own->jobs, &job->w, job->w.turn_ns);
+  job->queue_id = own->id;
   return true;
 }
 
-/* Workers come, go and are ejected, so any pinned job may belong in another line by now. */
-static void sort_out(struct rn_line *l) {
-  struct rn_dispatch *d = l->d;
-  if (dispatch_now(d) < l->sorted_ns + RN_QUEUE_LOOK_NS)
+/* Workers come, go and are ejected, so any pinned job may belong in another queue by now. */
+static void sort_out(struct rn_dispatch_queue *q) {
+  struct rn_dispatch *d = q->d;
+  if (dispatch_now(d) < q->sorted_ns + RN_QUEUE_LOOK_NS)
     return;
-  l->sorted_ns = dispatch_now(d);
-  for (uint32_t left = l->queue.count < SORTED_AT_ONCE ? l->queue.count : SORTED_AT_ONCE; left > 0;
+  q->sorted_ns = dispatch_now(d);
+  for (uint32_t left = q->jobs.count < SORTED_AT_ONCE ? q->jobs.count : SORTED_AT_ONCE; left > 0;
        left--) {
-    struct rn_dispatch_job *job = job_of(rn_queue_visit(&l->queue));
-    struct rn_dispatch_choice c = { .d = d, .job = job, .line = l, .only_pins = true };
+    struct rn_dispatch_job *job = job_of(rn_queue_visit(&q->jobs));
+    struct rn_dispatch_choice c = { .d = d, .job = job, .queue = q, .only_pins = true };
     const uint64_t pin = job->pin;
     if (!job->is_pinned)
       return;
     (void)d->p.ops->pick(d->p.ctx, job, &c);
-    if (c.offers > 1) /* idle workers take such jobs from this line */
+    if (c.offers > 1) /* idle workers take such jobs from this queue */
       job->pin = pin;
     else if (job->pin != pin)
-      (void)change_line(l, job);
+      (void)change_queue(q, job);
   }
 }
 
 /* Whether no worker seems to serve the job's method now, and its grace is over. */
-static bool is_unserved(const struct rn_line *l, const struct rn_dispatch_job *job) {
-  const uint64_t now_ns = dispatch_now(l->d);
+static bool is_unserved(const struct rn_dispatch_queue *q, const struct rn_dispatch_job *job) {
+  const uint64_t now_ns = dispatch_now(q->d);
   const uint64_t gone_ns =
-      job->gone_ns != 0 && job->gone_ns < l->alive_ns ? job->gone_ns : l->alive_ns;
-  return l->alive_ns != now_ns && now_ns - gone_ns > *l->d->p.grace_ns;
+      job->gone_ns != 0 && job->gone_ns < q->alive_ns ? job->gone_ns : q->alive_ns;
+  return q->alive_ns != now_ns && now_ns - gone_ns > *q->d->p.grace_ns;
 }
 
-/* Starts, moves or refuses the line's next job. False: all have to wait. */
-static bool step(struct rn_line *l) {
-  struct rn_dispatch *d = l->d;
-  struct rn_queue_entry *w = rn_queue_choose(&l->queue, &l->overload);
+/* Starts, moves or refuses the queue's next job. False: all have to wait. */
+static bool step(struct rn_dispatch_queue *q) {
+  struct rn_dispatch *d = q->d;
+  struct rn_queue_entry *w = rn_queue_choose(&q->jobs, &q->overload);
+  if (q->board != NULL)
+    board_show(q, w);
   if (w == NULL) {
-    l->alive_ns = dispatch_now(d);
-    posts_drop(l, UINT64_MAX);
+    q->alive_ns = dispatch_now(d);
+    posts_drop(q, UINT64_MAX);
     return false;
   }
   struct rn_dispatch_job *job = job_of(w);
-  struct rn_dispatch_choice c = { .count = RN_PLACES_NONE, .d = d, .job = job, .line = l };
+  struct rn_dispatch_choice c = { .count = RN_SLOTS_NONE, .d = d, .job = job, .queue = q };
+  c.has_room = q->board != NULL && rn_board_has_room(q->board, &d->slots, w->turn_ns);
   const uint64_t now_ns = dispatch_now(d), pin = job->pin;
-  if (l->is_of_route && line_stands_at(d, job, pin) && change_line(l, job))
-    return true; /* its method has got a line meanwhile */
+  if (q->is_of_route && queue_stands_at(d, job, pin) && change_queue(q, job))
+    return true; /* its method has got a queue meanwhile */
   const int err = d->p.ops->pick(d->p.ctx, job, &c);
   if (err == RN_OK) {
     rn_queue_serve(w);
     waits_no_more(d, job);
-    l->alive_ns = now_ns;
+    q->alive_ns = now_ns;
+    if (q->board != NULL)
+      atomic_store(&q->board->served_ns, now_ns);
     d->p.ops->start(d->p.ctx, job, &c);
     return true;
   }
-  if (err == RN_ERR_AGAIN && job->pin != pin && change_line(l, job))
+  if (err == RN_ERR_AGAIN && job->pin != pin && change_queue(q, job))
     return true; /* its key has got another worker */
   if (err == RN_ERR_AGAIN) {
-    posts_settle(l);
-    c = (struct rn_dispatch_choice){ .d = d, .job = job, .line = l, .claims = true };
+    posts_settle(q);
+    if (q->board != NULL)
+      atomic_store(&q->board->has_vacancy, false);
+    c = (struct rn_dispatch_choice){ .d = d, .job = job, .queue = q, .claims = true };
     (void)d->p.ops->pick(d->p.ctx, job, &c);
   }
-  if (job->gone_ns > l->alive_ns && job->gone_ns < now_ns) /* its worker has drained until then */
-    l->alive_ns = job->gone_ns;
-  if ((err == RN_ERR_AGAIN || err == RN_ERR_NOENT) && !is_unserved(l, job))
+  if (job->gone_ns > q->alive_ns && job->gone_ns < now_ns) /* its worker has drained until then */
+    q->alive_ns = job->gone_ns;
+  if ((err == RN_ERR_AGAIN || err == RN_ERR_NOENT) && !is_unserved(q, job))
     return false;
   on_refuse(w, RN_UNSERVED);
   return true;
 }
 
-/* Returns how many jobs have left the line. */
-static uint32_t run_alone(struct rn_line *l) {
-  struct rn_dispatch *d = l->d;
+/* Returns how many jobs have left the queue. */
+static uint32_t run_alone(struct rn_dispatch_queue *q) {
+  struct rn_dispatch *d = q->d;
   const uint64_t now_ns = dispatch_now(d);
   uint32_t n = 0;
-  d->busy = l;
-  rn_wheel_set(d->p.wheel, &l->timer, now_ns + RN_QUEUE_LOOK_NS);
-  sort_out(l);
-  while (n < STARTED_AT_ONCE && l->queue.count > 0 && step(l))
+  d->busy = q;
+  rn_wheel_set(d->p.wheel, &q->timer, now_ns + RN_QUEUE_LOOK_NS);
+  sort_out(q);
+  if (q->board != NULL)
+    board_hear(q);
+  while (n < STARTED_AT_ONCE && q->jobs.count > 0 && step(q))
     n++;
   d->busy = NULL;
-  posts_settle(l);
-  if (l->queue.count == 0)
-    line_rest(l);
+  posts_settle(q);
+  if (q->jobs.count == 0)
+    queue_rest(q);
   else if (n == STARTED_AT_ONCE)
-    line_wake(l, 0);
+    queue_wake(q, 0);
   else if (now_ns > UNSEEN_NS)
-    posts_drop(l, now_ns - UNSEEN_NS);
+    posts_drop(q, now_ns - UNSEEN_NS);
+  if (q->board != NULL)
+    board_tell(q);
   return n;
 }
 
-static void await_bell(struct rn_dispatch *d) {
-  if (d->places.is_due || (d->places.wanted != RN_PLACES_NONE && d->places.p.lcores > 1))
-    set_sooner(d, &d->pass, d->places.is_due ? 0 : BELL_NS);
-}
-
-/* Lines that share counts take turns: one that has moved goes behind the others. */
+/* Queues that share counts take turns: one that has moved goes behind the others. */
 static void run_counted(struct rn_dispatch *d) {
   struct rn_list left, moved;
   rn_list_init(&left);
   rn_list_init(&moved);
   rn_list_append(&left, &d->counted);
-  rn_places_begin(&d->places);
+  rn_slots_begin(&d->slots);
   while (!rn_list_empty(&left)) {
-    struct rn_line *l = line_at(left.next);
-    line_move(l, &d->counted);
-    if (run_alone(l) > 0 && l->queue.count > 0)
-      line_move(l, &moved);
+    struct rn_dispatch_queue *q = queue_at(left.next);
+    queue_move(q, &d->counted);
+    if (run_alone(q) > 0 && q->jobs.count > 0)
+      queue_move(q, &moved);
   }
   rn_list_append(&d->counted, &moved);
-  rn_places_end(&d->places);
-  await_bell(d);
+  rn_slots_end(&d->slots);
+}
+
+void rn_dispatch_feed(struct rn_dispatch *d) {
+  struct rn_list left;
+  run_counted(d);
+  rn_list_init(&left);
+  rn_list_append(&left, &d->standing);
+  while (!rn_list_empty(&left)) {
+    struct rn_dispatch_queue *q = queue_at(left.next);
+    queue_move(q, &d->standing);
+    if (q->board != NULL && rn_board_rang(q->board, &d->slots))
+      (void)run_alone(q);
+  }
+  dispatch_heed_bell(d);
 }
 
 static void on_pass(struct rn_timer *t) {
   struct rn_dispatch *d = RN_LIST_ENTRY(t, struct rn_dispatch, pass);
-  if (rn_places_is_due(&d->places))
-    run_counted(d);
-  else
-    await_bell(d);
+  if (rn_dispatch_is_due(d))
+    rn_dispatch_feed(d);
 }
 
-void line_run(struct rn_line *l) {
-  if (l->is_counted)
-    run_counted(l->d);
-  else
-    (void)run_alone(l);
+void queue_run(struct rn_dispatch_queue *q) {
+  if (q->lingers) {
+    posts_settle(q);
+    posts_linger(q);
+    board_tell(q);
+  } else if (q->is_counted) {
+    rn_dispatch_feed(q->d);
+  } else {
+    (void)run_alone(q);
+  }
 }
 
 /* ---- invariants ---- */
 
-static int check_lines(const struct rn_list *lines, uint64_t *jobs, uint32_t *posts) {
-  for (const struct rn_list *n = lines->next; n != lines; n = n->next) {
-    const struct rn_line *l = line_at(n);
+static int check_queues(const struct rn_list *queues, uint64_t *jobs, uint32_t *posts) {
+  for (const struct rn_list *n = queues->next; n != queues; n = n->next) {
+    const struct rn_dispatch_queue *q = queue_at(n);
     uint32_t claims = 0;
-    RN_REQUIRE(l->queue.count > 0 && rn_queue_check(&l->queue) == RN_OK);
-    RN_REQUIRE(rn_timer_is_set(&l->timer));
-    for (const struct rn_list *p = l->posts.next; p != &l->posts; p = p->next, ++*posts)
-      claims += RN_LIST_ENTRY(p, struct rn_post, node)->state == POST_CLAIMED;
-    RN_REQUIRE(claims == l->claims);
-    *jobs += l->queue.count;
+    RN_REQUIRE((q->jobs.count == 0) == q->lingers && rn_queue_check(&q->jobs) == RN_OK);
+    RN_REQUIRE(rn_timer_is_set(&q->timer));
+    for (const struct rn_list *p = q->posts.next; p != &q->posts; p = p->next, ++*posts) {
+      const struct rn_post *post = RN_LIST_ENTRY(p, struct rn_post, node);
+      RN_REQUIRE(post->state != POST_CLAIMED || !post->has_cell ||
+                 rn_board_cell(q->board, post->worker_idx).ticket == post->ticket);
+      claims += post->state == POST_CLAIMED || post->state == POST_OFFERED;
+    }
+    RN_REQUIRE(claims == q->claims);
+    *jobs += q->jobs.count;
   }
   return RN_OK;
 }
@@ -461,8 +559,9 @@ static int check_lines(const struct rn_list *lines, uint64_t *jobs, uint32_t *po
 int rn_dispatch_check(const struct rn_dispatch *d) {
   uint64_t jobs = 0;
   uint32_t posts = 0;
-  RN_REQUIRE(check_lines(&d->standing, &jobs, &posts) == RN_OK);
-  RN_REQUIRE(check_lines(&d->counted, &jobs, &posts) == RN_OK);
+  RN_REQUIRE(check_queues(&d->standing, &jobs, &posts) == RN_OK);
+  RN_REQUIRE(check_queues(&d->counted, &jobs, &posts) == RN_OK);
+  RN_REQUIRE(check_queues(&d->lingering, &jobs, &posts) == RN_OK);
   RN_REQUIRE(jobs == d->stats.waiting && jobs == d->queues.share->used);
   RN_REQUIRE(posts == rn_slab_in_use(d->posts));
   return RN_OK;

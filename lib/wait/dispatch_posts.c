@@ -8,175 +8,332 @@
 #define DIAL_NS UINT64_C(5000000)   /* between two looks at a connection that is being made */
 /* A claim that has lasted this long shows that a worker serves the method again. */
 #define LASTED_NS UINT64_C(1000000000)
-/* A short wait should not cost a claim at each of a thousand workers. So a line begins with a few,
+/* A short wait should not cost a claim at each of a thousand workers. So a queue begins with a few,
  * and doubles their number at short intervals. */
 #define CLAIMS_FIRST     16u
 #define CLAIMS_DOUBLE_NS UINT64_C(4000000)
+/* The same for the new claims on a board, where those at the full workers stand already. */
+#define ASKED_FIRST     4U
+#define ASKED_DOUBLE_NS UINT64_C(500000)
+/* If no lcore takes a grant from the board for this long, the claim's own lcore may use it. */
+#define OFFER_NS UINT64_C(10000000)
 
 /* ---- posts ---- */
 
-static struct rn_post **post_link(const struct rn_line *l, uint64_t key) {
-  struct rn_dispatch *d = l->d;
+static struct rn_post **post_link(const struct rn_dispatch_queue *q, uint64_t key) {
+  struct rn_dispatch *d = q->d;
   const size_t chains = sizeof(d->post_chains) / sizeof(struct rn_post *);
-  struct rn_post **link = &d->post_chains[(l->id * 3 + key) % chains];
-  while (*link != NULL && ((*link)->line != l || (*link)->key != key))
+  struct rn_post **link = &d->post_chains[(q->id * 3 + key) % chains];
+  while (*link != NULL && ((*link)->queue != q || (*link)->key != key))
     link = &(*link)->chain;
   return link;
 }
 
-static enum post_state first_state(const struct rn_line *l) {
-  return l->is_counted && !l->has_places ? POST_PLAIN : POST_IDLE;
+static enum post_state first_state(const struct rn_dispatch_queue *q) {
+  return q->is_counted && !q->has_slots ? POST_PLAIN : POST_IDLE;
 }
 
-/* Finds or makes the post; NULL: there is no room. Each line is sure of its first one. */
-static struct rn_post *post_of(struct rn_line *l, uint64_t key) {
-  struct rn_dispatch *d = l->d;
-  struct rn_post **link = post_link(l, key), *post = *link;
-  if (post != NULL || (rn_slab_in_use(d->posts) >= d->p.limits.posts && !rn_list_empty(&l->posts)))
+/* Finds or makes the post; NULL: there is no room. Each queue is sure of its first one. */
+static struct rn_post *post_of(struct rn_dispatch_queue *q, uint64_t key) {
+  struct rn_dispatch *d = q->d;
+  struct rn_post **link = post_link(q, key), *post = *link;
+  if (post != NULL || (rn_slab_in_use(d->posts) >= d->p.limits.posts && !rn_list_empty(&q->posts)))
     return post;
   post = rn_slab_take(d->posts);
   if (post == NULL)
     return NULL;
   *post = (struct rn_post){
-    .line = l, .key = key, .seen_ns = dispatch_now(d), .state = (uint8_t)first_state(l)
+    .queue = q, .key = key, .seen_ns = dispatch_now(d), .state = (uint8_t)first_state(q)
   };
-  rn_list_push_back(&l->posts, &post->node);
+  rn_list_init(&post->offer);
+  rn_list_push_back(&q->posts, &post->node);
   *link = post;
   return post;
 }
 
-struct rn_dispatch *rn_post_dispatch(const struct rn_post *post) { return post->line->d; }
+struct rn_dispatch *rn_post_dispatch(const struct rn_post *post) { return post->queue->d; }
 
 static bool has_claim(enum post_state state) {
-  return state == POST_CLAIMED || state == POST_GRANTED;
+  return state == POST_CLAIMED || state == POST_GRANTED || state == POST_OFFERED;
+}
+
+/* Takes the post's claim off the board. An offer keeps the room that is left. */
+static void vacate(struct rn_post *post, enum rn_cell_state next) {
+  if (!post->has_cell)
+    return;
+  const uint32_t left = rn_board_vacate(post->queue->board, post->worker_idx, post->ticket, next);
+  post->queue->has_news = true;
+  post->has_cell = false;
+  if (post->state != POST_OFFERED)
+    return;
+  rn_list_remove(&post->offer);
+  post->was_used = left < post->room;
+  post->room = left;
 }
 
 static void post_set_state(struct rn_post *post, enum post_state state) {
-  const struct rn_dispatch *d = post->line->d;
-  if (has_claim(post->state) && !has_claim(state))
+  const struct rn_dispatch *d = post->queue->d;
+  if (has_claim(post->state) && !has_claim(state)) {
+    vacate(post, RN_CELL_EMPTY);
     d->p.ops->release(d->p.ctx, post, post->was_used);
-  post->line->claims -= has_claim(post->state);
-  post->line->claims += has_claim(state);
+  }
+  post->queue->claims -= has_claim(post->state);
+  post->queue->claims += has_claim(state);
   post->state = (uint8_t)state;
   post->at_ns = dispatch_now(d) + (state == POST_RESTING ? REST_NS : 0);
-  post->has_failed = state == POST_RESTING || (post->has_failed && state != POST_GRANTED);
+  post->has_failed =
+      state == POST_RESTING || (post->has_failed && state != POST_GRANTED && state != POST_OFFERED);
   post->was_used = post->was_passed = false;
 }
 
-void posts_drop(struct rn_line *l, uint64_t before_ns) {
-  for (struct rn_list *n = l->posts.next; n != &l->posts;) {
+static void post_free(struct rn_post *post) {
+  struct rn_dispatch_queue *q = post->queue;
+  post_set_state(post, POST_IDLE);
+  *post_link(q, post->key) = post->chain;
+  rn_list_remove(&post->node);
+  rn_slab_give(q->d->posts, post);
+}
+
+void posts_drop(struct rn_dispatch_queue *q, uint64_t before_ns) {
+  for (struct rn_list *n = q->posts.next; n != &q->posts;) {
     struct rn_post *post = RN_LIST_ENTRY(n, struct rn_post, node);
     n = n->next;
-    if (post->seen_ns >= before_ns)
-      continue;
-    post_set_state(post, POST_IDLE);
-    *post_link(l, post->key) = post->chain;
-    rn_list_remove(&post->node);
-    rn_slab_give(l->d->posts, post);
+    if (post->seen_ns < before_ns)
+      post_free(post);
   }
 }
 
-void posts_refused(struct rn_line *l, const struct rn_dispatch_job *job) {
-  struct rn_post *post = post_of(l, job->refused_by);
+void posts_linger(struct rn_dispatch_queue *q) {
+  for (struct rn_list *n = q->posts.next; n != &q->posts;) {
+    struct rn_post *post = RN_LIST_ENTRY(n, struct rn_post, node);
+    n = n->next;
+    if (!post->has_cell)
+      post_free(post);
+  }
+}
+
+bool posts_were_passed(const struct rn_dispatch_queue *q) {
+  for (const struct rn_list *n = q->posts.next; n != &q->posts; n = n->next) {
+    const struct rn_post *post = RN_LIST_ENTRY(n, struct rn_post, node);
+    if (rn_slots_was_offered(&q->d->slots, q->counts + post->worker_idx))
+      return true;
+  }
+  return false;
+}
+
+void posts_refused(struct rn_dispatch_queue *q, const struct rn_dispatch_job *job) {
+  struct rn_post *post = post_of(q, job->refused_by);
   if (post == NULL || has_claim(post->state))
     return;
-  post->has_places = job->was_full;
+  post->has_slots = job->was_full;
   if (post->state != POST_RESTING)
     post_set_state(post, job->was_full ? POST_IDLE : POST_RESTING);
-  line_wake(l, 0);
+  queue_wake(q, 0);
 }
 
 /* ---- claims ---- */
 
+static bool may_claim_more(struct rn_dispatch_queue *q) {
+  struct rn_board *b = q->board;
+  const uint64_t now_ns = dispatch_now(q->d);
+  const uint64_t stands_ns = b != NULL ? atomic_load(&b->stands_ns) : q->stands_ns;
+  const uint64_t step_ns = b != NULL ? ASKED_DOUBLE_NS : CLAIMS_DOUBLE_NS;
+  const uint64_t doublings = now_ns > stands_ns ? (now_ns - stands_ns) / step_ns : 0;
+  if (doublings >= 16 || (b != NULL ? atomic_load(&b->asked) < ASKED_FIRST << doublings
+                                    : q->claims < CLAIMS_FIRST << doublings))
+    return true;
+  queue_wake(q, step_ns);
+  return false;
+}
+
+/* Gives the post a ticket, and the worker's cell unless that is SOLO. False: it is taken. */
+static bool reserve_cell(struct rn_post *post) {
+  struct rn_dispatch_queue *q = post->queue;
+  post->ticket = (uint32_t)rn_rng_below(&q->d->rng, UINT32_MAX) + 1;
+  post->has_cell = rn_board_claim(q->board, post->worker_idx, post->ticket);
+  atomic_fetch_add(&q->board->asked, 1);
+  return post->has_cell || rn_board_cell(q->board, post->worker_idx).state == RN_CELL_SOLO;
+}
+
 static void claim(struct rn_post *post, struct rn_dispatch_job *job, const struct rn_addr *addr) {
-  struct rn_line *l = post->line;
-  struct rn_dispatch *d = l->d;
-  const uint64_t now_ns = dispatch_now(d), doublings = (now_ns - l->stands_ns) / CLAIMS_DOUBLE_NS;
-  if (doublings < 16 && l->claims >= CLAIMS_FIRST << doublings) {
-    line_wake(l, CLAIMS_DOUBLE_NS);
+  struct rn_dispatch_queue *q = post->queue;
+  struct rn_dispatch *d = q->d;
+  const uint64_t now_ns = dispatch_now(d);
+  if (!may_claim_more(q) || (q->board != NULL && !reserve_cell(post)))
     return;
-  }
-  const int err = d->p.ops->claim(d->p.ctx, post, job, addr,
-                                  now_ns > job->w.turn_ns ? now_ns - job->w.turn_ns : 0);
+  const int64_t age_ns = post->has_cell            ? board_claim_age_ns(q)
+                         : now_ns > job->w.turn_ns ? (int64_t)(now_ns - job->w.turn_ns)
+                                                   : 0;
+  const int err = d->p.ops->claim(d->p.ctx, post, job, addr, age_ns);
   if (err == RN_OK) {
     d->stats.claims++;
     post_set_state(post, POST_CLAIMED);
-  } else if (err == RN_ERR_AGAIN) {
-    line_wake(l, DIAL_NS);
-  } else {
-    rn_dispatch_lost(d, post, err == RN_ERR_PROTO);
+    return;
   }
+  const bool had_news = q->has_news; /* another lcore would fail in the same way, and ring back */
+  vacate(post, RN_CELL_EMPTY);
+  q->has_news = had_news;
+  if (err == RN_ERR_AGAIN)
+    queue_wake(q, DIAL_NS);
+  else
+    rn_dispatch_lost(d, post, err == RN_ERR_PROTO);
 }
 
 void rn_dispatch_lost(struct rn_dispatch *d, struct rn_post *post, bool is_unknown) {
-  (void)d;
-  post_set_state(post, is_unknown ? POST_PLAIN : POST_RESTING);
+  struct rn_dispatch_queue *q = post->queue;
+  if (post->state == POST_OFFERED) /* the worker ends a claim that was used */
+    post_set_state(post, POST_IDLE);
+  else
+    post_set_state(post, is_unknown ? POST_PLAIN : POST_RESTING);
   if (is_unknown)
-    line_wake(post->line, 0);
+    queue_wake(q, 0);
+  if (q->board != NULL && q != d->busy)
+    board_tell(q);
 }
 
-void rn_dispatch_granted(struct rn_dispatch *d, struct rn_post *post, uint32_t room) {
-  struct rn_line *l = post->line;
-  RN_ASSERT(post->state == POST_CLAIMED && d->busy == NULL);
-  post_set_state(post, POST_GRANTED);
-  post->room = room;
-  rn_list_remove(&post->node); /* posts_settle looks at the front */
-  rn_list_push_front(&l->posts, &post->node);
-  line_run(l);
+void rn_dispatch_passed(struct rn_post *post) {
+  post->was_passed = true;
+  if (post->has_cell && post->state == POST_CLAIMED)
+    rn_board_update(post->queue->board, post->worker_idx,
+                    (struct rn_cell){ post->ticket, 0, RN_CELL_CLAIMED, true });
 }
 
-void posts_settle(struct rn_line *l) {
-  if (rn_list_empty(&l->posts))
+/* ---- grants ---- */
+
+/* A job without hope gives a grant back, and uses the next: another dispatcher may need the
+ * slot. */
+static void yield_once(struct rn_post *post, uint64_t turn_ns) {
+  const uint64_t now_ns = dispatch_now(post->queue->d);
+  if (turn_ns <= now_ns || now_ns < post->yielded_ns)
     return;
-  struct rn_post *post = RN_LIST_ENTRY(l->posts.next, struct rn_post, node);
-  if (post->state == POST_GRANTED) /* if only the count was lacking, the line waits for that */
+  post->yielded_ns = turn_ns;
+  post->room = 0;
+  post->queue->jobs.moved_ns = now_ns;
+}
+
+/* The queue's own jobs get the grant's room. */
+static void use_here(struct rn_post *post) {
+  struct rn_dispatch_queue *q = post->queue;
+  const bool was_used = post->was_used;
+  post_set_state(post, POST_GRANTED);
+  post->was_used = was_used;
+  rn_list_remove(&post->node); /* posts_settle looks at the front */
+  rn_list_push_front(&q->posts, &post->node);
+  queue_run(q);
+}
+
+static void offer(struct rn_post *post) {
+  struct rn_dispatch_queue *q = post->queue;
+  struct rn_dispatch *d = q->d;
+  post_set_state(post, POST_OFFERED);
+  if (rn_list_empty(&d->offers))
+    rn_wheel_set(d->p.wheel, &d->offer_ends, post->at_ns + OFFER_NS);
+  rn_list_push_back(&d->offers, &post->offer);
+  rn_board_update(q->board, post->worker_idx,
+                  (struct rn_cell){ post->ticket, (uint16_t)post->room, RN_CELL_OFFERED, false });
+  q->has_news = true;
+  board_tell(q);
+}
+
+static void ring_all(const struct rn_dispatch_queue *q) {
+  const uint64_t waiting = atomic_load(&q->board->waiting);
+  atomic_fetch_or(&q->board->rung, waiting);
+  rn_slots_ring(&q->d->slots, waiting);
+}
+
+void posts_on_offer_ends(struct rn_timer *t) {
+  struct rn_dispatch *d = RN_LIST_ENTRY(t, struct rn_dispatch, offer_ends);
+  while (!rn_list_empty(&d->offers)) {
+    struct rn_post *post = RN_LIST_ENTRY(d->offers.next, struct rn_post, offer);
+    if (dispatch_now(d) < post->at_ns + OFFER_NS) {
+      rn_wheel_set(d->p.wheel, t, post->at_ns + OFFER_NS);
+      return;
+    }
+    vacate(post, RN_CELL_EMPTY);
+    if (!post->was_used) /* the earliest call cannot go to this worker, but a later one may */
+      ring_all(post->queue);
+    use_here(post);
+  }
+}
+
+void rn_dispatch_granted(struct rn_dispatch *d, struct rn_post *post, uint32_t room,
+                         bool by_ticket) {
+  struct rn_board *b = post->queue->board;
+  RN_ASSERT(post->state == POST_CLAIMED && d->busy == NULL);
+  post->room = room < UINT16_MAX ? room : UINT16_MAX;
+  if (post->has_cell) {
+    const uint64_t took_ns = dispatch_now(d) - post->at_ns, mean_ns = atomic_load(&b->wait_ns);
+    atomic_store(&b->wait_ns, mean_ns != 0 ? (15 * mean_ns + took_ns) / 16 : took_ns);
+  }
+  if (b != NULL && by_ticket && !post->has_cell)
+    rn_board_reunite(b, post->worker_idx);
+  if (!by_ticket && post->has_cell) { /* all lcores that wait have to make claims now */
+    vacate(post, RN_CELL_SOLO);
+    ring_all(post->queue);
+  }
+  const bool is_shared = post->has_cell && rn_board_others_wait(b, &d->slots);
+  if (is_shared)
+    yield_once(post, rn_board_first_ns(b));
+  if (is_shared && post->room > 0)
+    offer(post);
+  else
+    use_here(post);
+}
+
+void posts_settle(struct rn_dispatch_queue *q) {
+  if (rn_list_empty(&q->posts))
+    return;
+  struct rn_post *post = RN_LIST_ENTRY(q->posts.next, struct rn_post, node);
+  if (post->state == POST_GRANTED) /* if only the count was lacking, the queue waits for that */
     post_set_state(post, post->lacked_count ? POST_PLAIN : POST_IDLE);
 }
 
 /* ---- the filter ---- */
 
-static bool is_below_most(const struct rn_dispatch_choice *c, uint32_t slot) {
+static bool is_below_most(const struct rn_dispatch_choice *c, uint32_t worker_idx) {
   const struct rn_dispatch_job *job = c->job;
-  return job->most == 0 || rn_places_free(&c->d->places, job->counts + slot, job->most,
-                                          c->line != NULL ? job->w.turn_ns : job->w.since_ns) > 0;
+  return job->most == 0 || rn_slots_free(&c->d->slots, job->counts + worker_idx, job->most,
+                                         c->queue != NULL ? job->w.turn_ns : job->w.since_ns) > 0;
 }
 
-/* The job could not start. Sees to it that its line learns when this worker has a place. */
-static void await_place(const struct rn_dispatch_choice *c, struct rn_post *post, uint32_t slot,
-                        const struct rn_addr *addr) {
+/* Whether the post, or another lcore, has had a claim at the worker for long. */
+static bool has_lasted(struct rn_post *post, struct rn_cell cell, uint64_t now_ns) {
+  const bool is_elsewhere = post->state == POST_IDLE && rn_cell_has_claim(cell);
+  if (is_elsewhere && post->ticket != cell.ticket) {
+    post->ticket = cell.ticket;
+    post->at_ns = now_ns;
+  }
+  return (is_elsewhere || post->state == POST_CLAIMED) && now_ns - post->at_ns >= LASTED_NS;
+}
+
+/* The job could not start. Sees to it that its queue learns when this worker has a slot. */
+static void await_slot(const struct rn_dispatch_choice *c, struct rn_post *post,
+                       struct rn_cell cell, const struct rn_addr *addr) {
   const uint64_t now_ns = dispatch_now(c->d);
+  const uint32_t worker_idx = post->worker_idx;
   struct rn_dispatch_job *job = c->job;
   post->seen_ns = now_ns;
   if (post->state == POST_RESTING && now_ns >= post->at_ns)
-    post_set_state(post, first_state(c->line));
-  const bool is_full = !is_below_most(c, slot);
+    post_set_state(post, first_state(c->queue));
+  if (post->state == POST_OFFERED && cell.ticket != post->ticket) /* all its room is taken */
+    post_set_state(post, POST_IDLE);
+  const bool is_full = !is_below_most(c, worker_idx);
   /* Otherwise another lcore could take the count each time, while the claim is on its way. */
   if ((is_full || post->lacked_count) && post->state != POST_RESTING &&
-      rn_places_want(&c->d->places, job->counts + slot, job->most, job->w.turn_ns))
-    c->line->queue.moved_ns = now_ns;
-  if (post->was_passed)
-    c->line->queue.moved_ns = now_ns;
-  if (!is_full && post->state == POST_IDLE)
+      rn_slots_want(&c->d->slots, job->counts + worker_idx, job->most, job->w.turn_ns))
+    c->queue->jobs.moved_ns = now_ns;
+  if (post->was_passed || cell.was_passed)
+    c->queue->jobs.moved_ns = now_ns;
+  if (!is_full && post->state == POST_IDLE && !rn_cell_has_claim(cell))
     claim(post, job, addr);
   else if (!is_full && post->state == POST_PLAIN)
-    line_wake(c->line, 0);
-  if (is_full || !post->has_failed ||
-      (post->state == POST_CLAIMED && now_ns - post->at_ns >= LASTED_NS))
-    c->line->alive_ns = now_ns;
+    queue_wake(c->queue, 0);
+  if (is_full || !post->has_failed || has_lasted(post, cell, now_ns))
+    c->queue->alive_ns = now_ns;
 }
 
-/* A job without hope gives a grant back, and uses the next: another dispatcher may need the
- * place. */
-static void yield_once(struct rn_post *post, const struct rn_dispatch_job *job, uint64_t now_ns) {
-  if (job->w.turn_ns <= now_ns || now_ns < post->yielded_ns)
-    return;
-  post->yielded_ns = job->w.turn_ns;
-  post->room = 0;
-  post->line->queue.moved_ns = now_ns;
-}
-
-static bool has_other_worker(const struct rn_line *l, const struct rn_post *except) {
-  for (const struct rn_list *n = l->posts.next; n != &l->posts; n = n->next) {
+static bool has_other_worker(const struct rn_dispatch_queue *q, const struct rn_post *except) {
+  for (const struct rn_list *n = q->posts.next; n != &q->posts; n = n->next) {
     RN_ASSERT(n != NULL);
     const struct rn_post *post = RN_LIST_ENTRY(n, struct rn_post, node);
     if (post != except && !post->has_failed)
@@ -185,42 +342,60 @@ static bool has_other_worker(const struct rn_line *l, const struct rn_post *exce
   return false;
 }
 
-bool rn_dispatch_may(void *choice, uint64_t key, uint32_t slot, const struct rn_addr *addr) {
+static bool needs_no_offer(const struct rn_post *post) {
+  return post->state == POST_PLAIN || (post->state == POST_GRANTED && post->room > 0);
+}
+
+bool rn_dispatch_may(void *choice, uint64_t key, uint32_t worker_idx, const struct rn_addr *addr) {
   struct rn_dispatch_choice *c = choice;
   struct rn_dispatch_job *job = c->job;
   const bool is_own = job->is_pinned && c->offers++ == 0;
-  if (is_own) { /* only that worker's own line knows whether it rests */
-    c->only_pins |= c->line != NULL && job->pin != key;
+  if (is_own) { /* only that worker's own queue knows whether it rests */
+    c->only_pins |= c->queue != NULL && job->pin != key;
     job->pin = key;
   }
-  /* A pinned job that waits may take a place of another worker, if no job waits for that one. */
+  /* A pinned job that waits may take a slot of another worker, if no job waits for that one. */
   if (c->only_pins ||
-      (job->is_pinned && !is_own && (c->line == NULL || line_stands_at(c->d, job, key))))
+      (job->is_pinned && !is_own && (c->queue == NULL || queue_stands_at(c->d, job, key))))
     return false;
-  if (c->line == NULL)
-    return key != job->refused_by && !(is_own && line_stands_at(c->d, job, key)) &&
-           is_below_most(c, slot);
-  struct rn_post *post = post_of(c->line, key);
-  if (key == job->shuns && !job->is_pinned && has_other_worker(c->line, post))
+  if (c->queue == NULL)
+    return key != job->refused_by && !(is_own && queue_stands_at(c->d, job, key)) &&
+           (c->board == NULL || !rn_cell_has_claim(rn_board_cell(c->board, worker_idx))) &&
+           is_below_most(c, worker_idx);
+  struct rn_post *post = post_of(c->queue, key);
+  if (key == job->shuns && !job->is_pinned && has_other_worker(c->queue, post))
     return false;
-  if (post != NULL && post->state == POST_GRANTED && !post->was_used) {
-    post->lacked_count = !is_below_most(c, slot);
-    yield_once(post, job, dispatch_now(c->d));
+  if (post == NULL)
+    return false;
+  if (!post->has_cell)
+    post->worker_idx = (uint16_t)worker_idx;
+  if (post->state == POST_GRANTED && !post->was_used) {
+    post->lacked_count = !is_below_most(c, worker_idx);
+    yield_once(post, job->w.turn_ns);
   }
-  if (post != NULL && c->claims)
-    await_place(c, post, slot, addr);
-  return post != NULL && !c->claims &&
-         (post->state == POST_PLAIN || (post->state == POST_GRANTED && post->room > 0)) &&
-         is_below_most(c, slot);
+  const struct rn_board *b = c->queue->board;
+  const struct rn_cell cell = b != NULL && (c->claims || c->has_room) ? rn_board_cell(b, worker_idx)
+                                                                      : (struct rn_cell){ 0 };
+  if (c->claims)
+    await_slot(c, post, cell, addr);
+  return !c->claims && (needs_no_offer(post) || cell.room > 0) && is_below_most(c, worker_idx);
 }
 
-bool rn_dispatch_take(void *choice, uint64_t key, uint32_t slot) {
+bool rn_dispatch_take(void *choice, uint64_t key, uint32_t worker_idx) {
   struct rn_dispatch_choice *c = choice;
-  struct rn_post *post = c->line != NULL ? *post_link(c->line, key) : NULL;
+  struct rn_post *post = c->queue != NULL ? *post_link(c->queue, key) : NULL;
   if (c->job->most != 0) {
-    if (!rn_places_take(&c->d->places, c->job->counts + slot, c->job->most))
+    if (!rn_slots_take(&c->d->slots, c->job->counts + worker_idx, c->job->most))
       return false;
-    c->count = c->job->counts + slot;
+    c->count = c->job->counts + worker_idx;
+  }
+  if (post != NULL && !needs_no_offer(post)) {
+    c->ticket = rn_board_take(c->queue->board, worker_idx);
+    if (c->ticket == 0 && c->count != RN_SLOTS_NONE)
+      rn_dispatch_give(c->d, c->count);
+    c->queue->has_news |= c->ticket != 0;
+    post->has_failed &= c->ticket == 0;
+    return c->ticket != 0;
   }
   if (post != NULL && post->state == POST_GRANTED) {
     post->room--;

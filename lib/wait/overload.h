@@ -9,7 +9,7 @@
 
 /* All zeros at first. */
 struct rn_overload {
-  uint64_t job_ns, job_spread_ns; /* moving averages of how long a call holds its place */
+  uint64_t job_ns, job_spread_ns; /* moving averages of how long a call holds its slot */
   uint64_t quick_ns, slow_ns;     /* about the shortest and the longest recent job */
   /* The ages of the calls that were abandoned in this period, and in the one before. */
   struct rn_abandoned {
@@ -38,7 +38,7 @@ enum rn_prospect {
 enum rn_prospect rn_overload_prospect(const struct rn_overload *o, const struct rn_queue_entry *w,
                                       uint64_t now_ns);
 
-/* A call was answered took_ns after it got its place. */
+/* A call was answered took_ns after it got its slot. */
 static inline void rn_overload_answered(struct rn_overload *o, uint64_t took_ns) {
   if (o->job_ns == 0)
     o->job_ns = o->quick_ns = took_ns;
@@ -49,7 +49,7 @@ static inline void rn_overload_answered(struct rn_overload *o, uint64_t took_ns)
   o->slow_ns = took_ns > o->slow_ns ? took_ns : (255 * o->slow_ns + took_ns) / 256;
 }
 
-/* A call has ended without an answer. placed_ns: when it got its place; now_ns if it never did.
+/* A call has ended without an answer. placed_ns: when it got its slot; now_ns if it never did.
  * A hedge that has lost has not waited, so it does not count as abandoned.
  * True: it has missed its deadline. */
 bool rn_overload_given_up(struct rn_overload *o, const struct rn_queue_entry *w, uint64_t placed_ns,

@@ -47,7 +47,7 @@ static void on_timer(struct rn_timer *t) {
     q->all->refuse(w, RN_QUEUE_FULL);
   else if (shed_at_ns(w) > queue_now(q)) /* the owner has moved the deadline */
     rn_wheel_set(q->all->wheel, t, shed_at_ns(w));
-  else if (w->deadline_ns != 0 && q->moved_ns > w->since_ns)
+  else if (w->deadline_ns != 0 && rn_queue_has_moved(q, w))
     q->all->refuse(w, RN_SHED);
   else if (w->has_timer)
     q->all->refuse(w, RN_EXPIRED);
@@ -80,12 +80,16 @@ static void take_turn(struct rn_queue *q, struct rn_queue_entry *w, uint64_t tur
 }
 
 void rn_queue_join(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_ns) {
+  rn_queue_join_at(q, w, turn_ns < queue_now(q) ? turn_ns : queue_now(q));
+}
+
+void rn_queue_join_at(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_ns) {
   w->queue = q;
   w->state = IN_TURN;
   w->is_behind = false;
   q->count++;
   rn_list_push_back(&q->entries, &w->node);
-  take_turn(q, w, turn_ns < queue_now(q) ? turn_ns : queue_now(q));
+  take_turn(q, w, turn_ns);
   rn_share_add(q->all->share, w->client, 1);
   note_largest(q, w->client);
   rn_timer_init(&w->timer, on_timer);
@@ -249,6 +253,10 @@ void rn_queue_end_turn(struct rn_queue *q, const struct rn_queue_entry *w) {
 struct rn_queue_entry *rn_queue_visit(struct rn_queue *q) {
   q->visited = q->visited->next != &q->entries ? q->visited->next : q->entries.next;
   return of_node(q->visited);
+}
+
+bool rn_queue_has_moved(const struct rn_queue *q, const struct rn_queue_entry *w) {
+  return q->moved_ns > w->since_ns || (q->all->was_passed != NULL && q->all->was_passed(w));
 }
 
 bool rn_queue_has_other(const struct rn_queue *q, const struct rn_queue_entry *w) {

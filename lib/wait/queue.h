@@ -20,7 +20,7 @@
 /* While calls wait for something that has no event, their owner chooses again this often. */
 #define RN_QUEUE_LOOK_NS UINT64_C(100000000)
 
-/* What becomes of a call that needs a place. */
+/* What becomes of a call that needs a slot. */
 enum rn_verdict {
   RN_PLACED,
   RN_WAITS,
@@ -31,13 +31,15 @@ enum rn_verdict {
   RN_EXPIRED,  /* only with rn_queue_entry.has_timer */
 };
 
-/* What the queues of one owner have in common. All zeros, but for the first four fields. */
+/* What the queues of one owner have in common. All zeros, but for the first five fields. */
 struct rn_queues {
   struct rn_wheel *wheel;
   struct rn_share *share;                    /* of the calls that wait, by client */
   bool (*is_held)(struct rn_queue_entry *w); /* whether w may get no slot for now */
   /* Called from a timer. It has to call rn_queue_leave. */
   void (*refuse)(struct rn_queue_entry *w, enum rn_verdict why);
+  /* Whether a call elsewhere has got a slot that w waits for, unknown to moved_ns. May be NULL. */
+  bool (*was_passed)(const struct rn_queue_entry *w);
 
   uint32_t largest;            /* the client that was last seen to hold most */
   struct rn_queue *largest_in; /* where it was seen; may be NULL */
@@ -70,6 +72,8 @@ void rn_queue_init(struct rn_queue *q, struct rn_queues *all);
 bool rn_queue_make_room(struct rn_queue *q, const struct rn_queue_entry *w);
 /* w waits from now on. turn_ns may lie in the past: a call that comes back keeps its turn. */
 void rn_queue_join(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_ns);
+/* The same, but the turn may lie in the future too. */
+void rn_queue_join_at(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_ns);
 /* w gives up or is refused. Its caller keeps its turn. */
 void rn_queue_leave(struct rn_queue_entry *w);
 
@@ -91,6 +95,8 @@ static inline struct rn_queue_entry *rn_queue_oldest(const struct rn_queue *q) {
 }
 /* Goes round all calls of q, one each time. q is not empty. */
 struct rn_queue_entry *rn_queue_visit(struct rn_queue *q);
+/* Whether any call has got a slot of q since w came. */
+bool rn_queue_has_moved(const struct rn_queue *q, const struct rn_queue_entry *w);
 /* Whether a call that could use a slot has another caller than w. */
 bool rn_queue_has_other(const struct rn_queue *q, const struct rn_queue_entry *w);
 

@@ -1,7 +1,10 @@
 /* lib/wire/claim.h: a claim, by which a dispatcher waits for a place at a worker
  * (docs/reference/claims.md). It looks like a streaming call of RN_CLAIM_METHOD without items, so a
  * node that knows no claims answers UNIMPLEMENTED. Its parameters are the field CLAIM of its
- * context. The grant is one item: a u32, the calls that the dispatcher may send. */
+ * context. The grant is one item: a u32, the calls that the dispatcher may send.
+ *
+ * With the field TICKET, a claim stands for all connections of its dispatcher. The low 32 bits are
+ * the ticket, which the calls repeat. The high ones are the microseconds until the claim's turn. */
 #pragma once
 #include "wire/context.h"
 #include "wire/rpc.h"
@@ -10,12 +13,14 @@
 #define RN_CLAIM_HEAD_BYTES  5u /* u8 streaming, u32 age in microseconds; the name follows */
 #define RN_CLAIM_FIELD_BYTES (3 + RN_CLAIM_HEAD_BYTES + RN_WIRE_NAME_BYTES_MAX)
 #define RN_CLAIM_GRANT_BYTES 4u
+#define RN_CLAIM_BY_TICKET   0x80000000U /* in a grant: it holds for calls with the ticket */
 
 struct rn_claim {
   const char *method;  /* no NUL at the end */
   size_t method_bytes; /* 1..RN_WIRE_NAME_BYTES_MAX */
   bool streaming;
-  uint64_t age_ns; /* how long the dispatcher's first call has waited for its turn */
+  uint32_t ticket; /* 0: none */
+  int64_t age_ns;  /* how long its call has waited for its turn; negative only with a ticket */
 };
 
 /* The context of a claim, for rn_context_put. It points into buf. */

@@ -13,7 +13,7 @@
 #define TRACE_BYTES 25u
 #define KEY_MAX     255u
 /* The most that a block needs besides the values of its variable members. */
-#define FIXED_BYTES 108u
+#define FIXED_BYTES 118u
 
 static_assert(sizeof(struct rpcnet_trace) == TRACE_BYTES, "it is copied as it is");
 
@@ -139,7 +139,8 @@ static inline int block_get(const uint8_t *buf, size_t len, struct rn_fields *ou
 #define CONTEXT_FIELDS                                                                             \
   (RN_HAS(TRACE) | RN_HAS(TIME_LEFT) | RN_HAS(TRACE_STATE) | RN_HAS_CALLER | RN_HAS(METADATA) |    \
    RN_HAS(HASH_KEY) | RN_HAS(WANTS_LOAD) | RN_HAS(NO_QUEUE) | RN_HAS(CLAIM) | RN_HAS(BARE_ITEMS) | \
-   RN_HAS(CALLER_KEY) | RN_HAS(ATTEMPTS) | RN_HAS(STANDBY) | RN_HAS(TRAITS) | RN_HAS(WAITED))
+   RN_HAS(CALLER_KEY) | RN_HAS(ATTEMPTS) | RN_HAS(STANDBY) | RN_HAS(TRAITS) | RN_HAS(WAITED) |     \
+   RN_HAS(TICKET))
 #define STATUS_FIELDS                                                                              \
   (RN_HAS(METADATA) | RN_HAS(CODE) | RN_HAS_LOAD | RN_HAS(TEXT) | RN_HAS(DETAILS) |                \
    RN_HAS(NOT_RUN) | RN_HAS(NO_PLACE) | RN_HAS(BARE_ITEMS) | RN_HAS(ATTEMPTS) |                    \
@@ -197,6 +198,8 @@ static inline bool context_field(struct rn_context *x, const struct field *f) {
     ok = integer_get(f, UINT8_MAX, &v);
     x->attempts = (uint8_t)v;
     return ok;
+  case RN_FIELD_TICKET:
+    return integer_get(f, UINT64_MAX, &x->ticket);
   case RN_FIELD_WAITED:
     ok = integer_get(f, RN_WAITED_MS_MAX, &v);
     x->waited_ms = (uint16_t)v;
@@ -486,6 +489,8 @@ size_t rn_context_put(const struct rn_context *x, uint8_t *out, size_t cap) {
     field_put(&w, RN_FIELD_STANDBY, NULL, 0);
   if ((x->has & RN_HAS(WAITED)) != 0)
     integer_put(&w, RN_FIELD_WAITED, x->waited_ms);
+  if ((x->has & RN_HAS(TICKET)) != 0)
+    integer_put(&w, RN_FIELD_TICKET, x->ticket);
   pass_on(&w, &x->fields, x->has, CONTEXT_FIELDS);
   return block_end(&w, out);
 }

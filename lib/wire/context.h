@@ -55,6 +55,7 @@ enum rn_field {
   RN_FIELD_CALLER_NAMES = 6,
   RN_FIELD_HASH_KEY = 7,
   RN_FIELD_WANTS_LOAD = 8, /* asks for OPEN_CALLS and LATENCY in the answer */
+  RN_FIELD_TICKET = 14,    /* wire/claim.h */
   RN_FIELD_NO_QUEUE = 16,  /* the caller would rather have the call back than have it wait */
   RN_FIELD_CLAIM = 18,     /* wire/claim.h; its value stays in `fields` */
   RN_FIELD_TRAITS = 20,    /* enum rn_trait */
@@ -104,7 +105,7 @@ enum rn_trait {
 /* What a director never takes over from its client. */
 #define RN_HAS_ONE_HOP                                                                             \
   (RN_HAS(TIME_LEFT) | RN_HAS(WANTS_LOAD) | RN_HAS(NO_QUEUE) | RN_HAS(CLAIM) | RN_HAS(STANDBY) |   \
-   RN_HAS(TRAITS) | RN_HAS(WAITED))
+   RN_HAS(TRAITS) | RN_HAS(WAITED) | RN_HAS(TICKET))
 
 /* Encoded fields, without a block's length. */
 struct rn_fields {
@@ -119,10 +120,11 @@ struct rn_context {
   struct rpcnet_trace trace;
   uint8_t attempts;
   struct rn_addr caller_addr;
-  uint32_t caller_key;     /* opaque; 0 is as good as none */
-  uint8_t traits;          /* enum rn_trait */
-  uint16_t waited_ms;      /* read as at most RN_WAITED_MS_MAX */
-  uint64_t time_left_ns;   /* whole microseconds on the wire; read as at most 2^62 */
+  uint32_t caller_key;   /* opaque; 0 is as good as none */
+  uint8_t traits;        /* enum rn_trait */
+  uint16_t waited_ms;    /* read as at most RN_WAITED_MS_MAX */
+  uint64_t time_left_ns; /* whole microseconds on the wire; read as at most 2^62 */
+  uint64_t ticket;
   const char *trace_state; /* printable ASCII, no NUL at the end */
   const uint8_t *hash_key;
   const char *caller_names; /* as rn_identity.names: each with its NUL */

@@ -16,7 +16,7 @@
 #include "sys/event.h"
 #include "util/err.h"
 
-#define THREADS_MAX 64u
+#define THREADS_MAX 256u
 #define ANSWER_MS   5000u /* how long we wait for the node's answer */
 #define STRUCT_RULE                                                                                \
   ": begin with RPCNET_SIZE, and set nothing that this version of librpcnet-app does not know"

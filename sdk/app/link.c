@@ -7,6 +7,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "app/bells.h"
 #include "sys/memfd.h"
 #include "util/err.h"
 
@@ -29,6 +30,7 @@ static void renew_lock(void) { pthread_mutex_init(&idle_lock, NULL); }
 static void watch_forks(void) {
   (void)pthread_atfork(NULL, NULL, renew_lock);
   (void)pthread_atfork(NULL, NULL, rn_group_forked);
+  (void)pthread_atfork(NULL, NULL, rn_bells_forked);
   rn_forks_watch();
 }
 void rn_link_watch_forks(void) { pthread_once(&forks_once, watch_forks); }
@@ -70,6 +72,9 @@ struct rn_link *rn_link_new(const struct rn_attach_msg *welcome, const int *fds,
   (void)madvise(l->map, bytes, MADV_DONTFORK);
   if (!attach_lcores(l, &size) || pthread_mutex_init(&l->lock, NULL) != 0)
     goto no_rings;
+  l->bells = rn_bells_take(welcome->group, fds + 2, size.lcore_count);
+  if (l->bells == NULL)
+    goto no_rings;
   l->thread = pthread_self();
   l->forks = rn_forks();
   l->takes_empty = welcome->version >= 4;
@@ -83,7 +88,7 @@ struct rn_link *rn_link_new(const struct rn_attach_msg *welcome, const int *fds,
   l->calls_max = size.lcore_count * MAX(size.ring.slot_count, 2 * welcome->calls);
   l->annex = rn_annex_of(l->map, &size, bytes);
   if (l->annex != NULL)
-    rn_annex_count_calls(l->annex);
+    rn_annex_count_calls(l->annex, size.lcore_count);
   rn_list_init(&l->placed);
   l->user = user;
   l->map_bytes = bytes;
@@ -91,7 +96,7 @@ struct rn_link *rn_link_new(const struct rn_attach_msg *welcome, const int *fds,
   l->poke = poke;
   l->bell = fds[1];
   for (uint32_t i = 0; i < size.lcore_count; i++)
-    l->lcores[i].bell = fds[2 + i];
+    l->lcores[i].bell = l->bells->fds[i];
   close(fds[0]); /* the mapping keeps the memory */
   return l;
 
@@ -148,8 +153,7 @@ static void link_free(struct rn_link *l) {
 
 static void close_region(struct rn_link *l) {
   close(l->bell);
-  for (uint32_t i = 0; i < l->lcore_count; i++)
-    close(l->lcores[i].bell);
+  rn_bells_release(l->bells);
   rn_sys_unmap(l->map, l->map_bytes);
 }
 
@@ -197,8 +201,7 @@ void rn_link_orphan(struct rn_link *l) {
 
 void rn_link_abandon(struct rn_link *l) {
   close(l->bell);
-  for (uint32_t i = 0; i < l->lcore_count; i++)
-    close(l->lcores[i].bell);
+  rn_bells_release(l->bells);
   /* Nothing to unmap: a child process does not get the region. The link is not freed, because its
    * lock may be held for ever. */
 }

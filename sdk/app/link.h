@@ -207,6 +207,7 @@ struct rn_link {
   int poke; /* wakes the worker */
   void *map;
   size_t map_bytes;
+  struct rn_bells *bells;
   struct rn_annex *annex;       /* NULL: the node has none */
   const _Atomic bool *stopping; /* the application's; not to be used once `dead` */
 

@@ -1,6 +1,6 @@
 # librpcnet-app, for users' programs. It needs only libc, so the files of lib that it uses are
 # compiled in.
-app_clockless_sources = files('app.c', 'call.c', 'declared.c', 'group.c', 'link.c', 'memory.c', 'run.c', 'say.c', 'turn.c', 'worker.c',
+app_clockless_sources = files('app.c', 'bells.c', 'call.c', 'declared.c', 'group.c', 'link.c', 'memory.c', 'run.c', 'say.c', 'turn.c', 'worker.c',
   '../../lib/attach/annex.c', '../../lib/attach/calls.c', '../../lib/ring/ring.c',
   '../../lib/sys/channel.c', '../../lib/sys/dev.c', '../../lib/sys/event.c', '../../lib/sys/forks.c', '../../lib/sys/memfd.c',
   '../../lib/util/addr.c', '../../lib/wire/context.c', '../../lib/wire/reason.c', '../../lib/wire/rpc.c')

@@ -32,8 +32,8 @@ static bool needs_offer(const struct rpcnet_call *c, const struct rn_out *o) {
   /* A handler that blocks reads no GRANT. Its first window of progress must still go out. */
   if (o->type == RN_UP_ITEM && !c->had_window && o->len < RN_ATTACH_WINDOW)
     return false;
-  const uint32_t most =
-      atomic_load_explicit(&l->annex->unasked_bytes[c->lcore - l->lcores], memory_order_relaxed);
+  const uint32_t most = atomic_load_explicit(
+      rn_annex_unasked(l->annex, (size_t)(c->lcore - l->lcores)), memory_order_relaxed);
   return most != 0 && o->len > most;
 }
 

@@ -15,6 +15,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "app/bells.h"
 #include "sys/channel.h"
 #include "sys/clock.h"
 #include "sys/dev.h"
@@ -158,8 +159,11 @@ int rn_app_thread_connect(struct rn_app_thread *w) {
   const bool given = app->connected >= 0;
   w->sock = given ? fcntl(app->connected, F_DUPFD_CLOEXEC, 0)
                   : socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  /* A node that is full may have hung up already. Its refusal can still be read. */
   if (w->sock >= 0 && (given || connect(w->sock, (struct sockaddr *)&to, sizeof(to)) == 0) &&
-      rn_sys_send(w->sock, &hello, sizeof(hello), NULL, 0) == RN_OK && watch(w, w->sock, SOCKET)) {
+      (rn_sys_send(w->sock, &hello, sizeof(hello), NULL, 0) == RN_OK ||
+       (!given && errno == EPIPE)) &&
+      watch(w, w->sock, SOCKET)) {
     w->state = RN_WORKER_GREETING;
     set_alarm(w, ANSWER_MS);
     return RN_OK;
@@ -325,13 +329,22 @@ static bool answered(struct rn_app_thread *w, const struct rn_attach_msg *m) {
 }
 
 /* Handles the next message of control, if there is one. False: the connection is over. */
-static bool read_one(struct rn_app_thread *w) {
+static bool read_message(struct rn_app_thread *w) {
   struct rn_attach_msg m;
   int fds[RN_SYS_CHANNEL_FDS_MAX];
   size_t len, fd_count = RN_SYS_CHANNEL_FDS_MAX;
-  const int err = rn_sys_recv(w->sock, &m, sizeof(m), &len, fds, &fd_count);
+  int err = rn_sys_recv(w->sock, &m, sizeof(m), &len, fds, &fd_count);
+  if (err == RN_ERR_CLOSED) /* a reset for an unread HELLO is reported ahead of the refusal */
+    err = rn_sys_recv(w->sock, &m, sizeof(m), &len, fds, &fd_count);
   if (err == RN_ERR_AGAIN)
     return true;
+  if (err == RN_ERR_TOOBIG && w->state == RN_WORKER_GREETING) {
+    rn_app_thread_trouble(w,
+                          "%s: too few descriptors are left to attach: a thread takes five, and "
+                          "the process two for each lcore; raise ulimit -n",
+                          w->app->socket);
+    return false;
+  }
   if (err != RN_OK) {
     rn_app_thread_trouble(w, "%s: the node has ended the connection", w->app->socket);
     return false;
@@ -351,6 +364,15 @@ static bool read_one(struct rn_app_thread *w) {
     return true;
   rn_app_thread_trouble(w, "%s: what the node says makes no sense", w->app->socket);
   return false;
+}
+
+static bool read_one(struct rn_app_thread *w) {
+  if (w->state != RN_WORKER_GREETING)
+    return read_message(w);
+  rn_bells_lock();
+  const bool goes_on = read_message(w);
+  rn_bells_unlock();
+  return goes_on;
 }
 
 int rn_worker_settle(struct rn_app_thread *w, uint32_t timeout_ms) {

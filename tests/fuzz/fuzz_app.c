@@ -409,7 +409,7 @@ static void check_left(void) {
   const struct rn_rpc_stats *st = rn_rpc_server_stats(server);
   CHECK(st->calls == 0 && st->body_bytes == 0);
   CHECK(rn_slab_in_use(a->calls) == 0 && a->waiting->used == 0);
-  CHECK(a->used == 0 && a->stats.methods == 0 && rn_list_empty(&a->admission.hungry));
+  CHECK(a->used.count == 0 && a->stats.methods == 0 && rn_list_empty(&a->admission.hungry));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len) {

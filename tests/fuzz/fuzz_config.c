@@ -35,7 +35,7 @@ static void check_errors(const struct rn_config_errors *errs) {
 static void check_config(const struct rn_config *c) {
   char why[256];
   RN_ASSERT(rn_config_check(c, why, sizeof(why)) == RN_OK); /* as the data plane checks it */
-  RN_ASSERT(c->lcores.count >= 1 && c->lcores.count <= 32 && c->lcores.cores_count <= 32);
+  RN_ASSERT(c->lcores.count >= 1 && c->lcores.count <= 64 && c->lcores.cores_count <= 64);
   RN_ASSERT(c->port.addresses_count <= 8 && c->rpc.methods_count <= 64);
   RN_ASSERT(c->port.mode != RN_CONFIG_MODE_OWNED || c->port.addresses_count > 0);
   RN_ASSERT(c->tls.cert[0] != 0 && c->tls.key[0] != 0 && strcmp(c->tls.cert, c->tls.key) != 0);

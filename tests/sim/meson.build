@@ -62,6 +62,8 @@ sim_wait = executable('test_wait', 'test_wait.c', 'wait/director.c', 'wait/worke
 foreach name : ['ideal', 'short', 'goodput', 'surge', 'batch', 'calm', 'hits', 'database', 'spared', 'troubles']
   test('sim_wait_' + name, sim_wait, args: ['--scenario', name], suite: 'sim', timeout: 300)
 endforeach
+test('sim_wait_large', sim_wait, args: ['--scenario', 'large', '--seeds', '3'], suite: 'sim', timeout: 300)
+test('sim_wait_large_all', sim_wait, args: ['--scenario', 'large'], suite: 'long', timeout: 3600)
 # A bounded hash moves waiting calls to a worker without a service, which must not get them again and again.
 test('sim_wait_moving_key', sim_wait, args: ['--scenario', 'troubles', '--seed', '1265'], suite: 'sim')
 # The client's choice among several directors.
@@ -79,6 +81,7 @@ harmless_plan = executable('harmless_plan', 'harmless_plan.c', link_with: harmle
 harmless_callers = shared_library('harmless_callers', 'harmless/callers.c', 'harmless/sockets.c', include_directories: [inc, harness_inc],
   link_with: library_objects, dependencies: [client_dep, balance_dep], link_args: '-Wl,--exclude-libs,ALL', override_options: 'b_lundef=false')
 machines_lib = static_library('rn_machines', 'harmless/lcores.c', 'harmless/machine.c', 'harmless/node.c', 'harmless/port.c', 'harmless/run.c', 'seeds.c',
+  get_option('b_sanitize') == 'none' ? ['harmless/keys.c'] : [], # the sanitizers need libc's
   '../../dataplane/control.c', '../../dataplane/inspect.c',
   objects: rpcnet_dataplane.extract_objects('capture.c', 'dial.c', 'events.c', 'modules.c', 'quic_of.c', 'settings.c', 'setup.c'),
   c_args: '-Drn_inspect_qlog=rn_lcore_inspect_qlog', include_directories: inc,
@@ -106,5 +109,8 @@ sim_bad_day = executable('test_bad_day', 'test_bad_day.c', 'bad_day/play.c', 'ba
 test('sim_bad_day', sim_bad_day, args: ['--seeds', get_option('b_sanitize').contains('address') ? '2' : '9'], suite: ['sim', 'whole'], timeout: 600)
 test('sim_bad_day_overload', sim_bad_day, args: ['--scenario', 'overload', '--seeds', get_option('b_sanitize').contains('address') ? '2' : '12'],
   suite: ['sim', 'whole'], timeout: 600)
+foreach name, program : { 'harmless': sim_harmless, 'bad_day': sim_bad_day }
+  test('sim_@0@_lcores'.format(name), program, args: ['--scenario', 'lcores'], suite: 'long', timeout: 10800)
+endforeach
 test('sim_bad_day_all', sim_bad_day, suite: 'long', timeout: 10800)
 test('sim_bad_day_overload_all', sim_bad_day, args: ['--scenario', 'overload'], suite: 'long', timeout: 600)

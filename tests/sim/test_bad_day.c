@@ -6,18 +6,21 @@
 #include "bad_day/play.h"
 #include "harmless/run.h"
 
-#define SEEDS 2000U
+#define SEEDS        2000U
+#define LCORES_SEEDS 90U
 
 static const char usage[] =
-    "usage: test_bad_day [--scenario overload] [--seed FIRST] [--seeds LAST]\n"
+    "usage: test_bad_day [--scenario overload | lcores] [--seed FIRST] [--seeds LAST]\n"
     "A single seed prints its day, each call's steps, and the nodes' logs.\n"
-    "The scenario has a seed for each kind of caller, job and load.\n"
+    "overload has a seed for each kind of caller, job and load. lcores has nodes with 64.\n"
     "example: test_bad_day --seed 7\n";
 
-static bool seed_passes(const void *is_overload, uint64_t seed, const struct pki *pki,
+static bool seed_passes(const void *scenario, uint64_t seed, const struct pki *pki,
                         const char *dir) {
   static struct day day;
-  (*(const bool *)is_overload ? day_overload : day_draw)(&day, seed);
+  (strcmp(scenario, "overload") == 0 ? day_overload : day_draw)(&day, seed);
+  if (strcmp(scenario, "lcores") == 0)
+    plan_widen(&day.plan);
   const bool passes = day_judge(&day, day_play(&day, pki, dir));
   if (machine_traces || !passes)
     day_print(&day);
@@ -25,10 +28,12 @@ static bool seed_passes(const void *is_overload, uint64_t seed, const struct pki
 }
 
 int main(int argc, char **argv) {
-  const bool is_overload =
-      argc > 2 && strcmp(argv[1], "--scenario") == 0 && strcmp(argv[2], "overload") == 0;
+  const char *scenario = argc > 2 && strcmp(argv[1], "--scenario") == 0 ? argv[2] : "";
+  const uint64_t count = strcmp(scenario, "overload") == 0 ? DAY_OVERLOADS
+                         : strcmp(scenario, "lcores") == 0 ? LCORES_SEEDS
+                                                           : SEEDS;
   struct seeds seeds;
-  if (!seeds_asked_for(argc, argv, usage, is_overload ? DAY_OVERLOADS : SEEDS, &seeds))
+  if (!seeds_asked_for(argc, argv, usage, count, &seeds))
     return 2;
-  return run_seeds(&seeds, seed_passes, &is_overload) == 0 ? 0 : 1;
+  return run_seeds(&seeds, seed_passes, scenario) == 0 ? 0 : 1;
 }

@@ -19,8 +19,11 @@
 static const char usage[] =
     "usage: test_harmless [--scenario NAME] [--seed FIRST] [--seeds LAST]\n"
     "Each seed draws a plan. A scenario has its own plan and seed; a wrong name lists them.\n"
+    "The scenario lcores draws plans too, and gives two of their nodes 64 lcores.\n"
     "A single seed prints its plan, each call's steps, and the nodes' logs.\n"
     "example: test_harmless --seed 7\n";
+
+static bool is_wide;
 
 static bool was_sent_into_outage(const struct record *r) {
   const bool had_begun = r->runs > 0 && r->begun_ns <= machine_time_ns(r->burst->begun_by_ms);
@@ -77,6 +80,8 @@ static bool seed_passes(const void *scenario, uint64_t seed, const struct pki *p
     scenario_plan(scenario, seed, &plan);
   else
     plan_draw(&plan, seed, PLAN_SECONDS, 1);
+  if (is_wide)
+    plan_widen(&plan);
   if (machine_traces)
     plan_print(&plan);
   return plan_passes(&plan, play(&plan, pki, dir));
@@ -102,13 +107,16 @@ int main(int argc, char **argv) {
   struct seeds seeds;
   if (!seeds_asked_for(argc, argv, usage, NOT_GIVEN, &seeds))
     return 2;
+  is_wide = seeds.scenario != NULL && strcmp(seeds.scenario, "lcores") == 0;
+  if (is_wide)
+    seeds.scenario = NULL;
   const struct scenario *scenario = seeds.scenario != NULL ? scenario_named(seeds.scenario) : NULL;
   if (seeds.scenario != NULL && scenario == NULL)
     return 2;
   if (seeds.to == NOT_GIVEN && scenario != NULL)
     seeds.from = seeds.to = scenario->seed;
   else if (seeds.to == NOT_GIVEN)
-    seeds.to = SEEDS;
+    seeds.to = is_wide ? SEEDS / 10 : SEEDS;
   const uint32_t failed = run_seeds(&seeds, seed_passes, scenario);
-  return (machine_traces || scenario != NULL || enough_qualify()) && failed == 0 ? 0 : 1;
+  return (machine_traces || scenario != NULL || is_wide || enough_qualify()) && failed == 0 ? 0 : 1;
 }

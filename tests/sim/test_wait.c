@@ -10,7 +10,7 @@
 
 static const char usage[] =
     "usage: test_wait [--scenario NAME] [--seed N | --seeds COUNT]\n"
-    "Scenarios: ideal, goodput, tail, surge, batch, short, calm, hits, spared, troubles.\n"
+    "Scenarios: ideal, goodput, tail, surge, batch, short, calm, hits, spared, troubles, large.\n"
     "One seed prints all its figures.\n"
     "example: test_wait --scenario goodput --seed 1\n";
 
@@ -315,17 +315,72 @@ static void goodput(struct plan p) { each_setting(p, play_goodput); }
 static void surge(struct plan p) { each_setting(p, play_surge); }
 static void batch(struct plan p) { each_setting(p, play_batch); }
 
-/* ---- troubles ---- */
+/* ---- drawn plans ---- */
 
 static uint32_t between(struct rn_rng *r, uint32_t least, uint32_t most) {
   return least + (uint32_t)rn_rng_below(r, most - least + 1);
 }
 
+static uint32_t one_of(struct rn_rng *r, const uint32_t values[static 4]) {
+  return values[between(r, 0, 3)];
+}
+
+/* Any number of lcores act as one node. */
+static void large(struct plan p) {
+  struct rn_rng r;
+  rn_rng_init(&r, p.seed << 32);
+  p.directors = between(&r, 1, 3);
+  p.director_lcores = one_of(&r, (uint32_t[]){ 1, 16, 16, LCORES_MAX });
+  p.workers = one_of(&r, (uint32_t[]){ 6, 100, 256, WORKERS_MAX });
+  p.worker_lcores = p.workers > 100
+                        ? between(&r, 1, 2)
+                        : one_of(&r, (uint32_t[]){ 1, 4, 16, p.workers > 6 ? 16 : LCORES_MAX });
+  p.places = between(&r, 1, 2);
+  p.service = between(&r, 0, 1) == 0 ? SERVICE_GROUP : SERVICE_THREADS;
+  p.job_ns = one_of(&r, (uint32_t[]){ 100, 300, 1000, 1000 }) * MS;
+  p.jobs = JOBS_UNIFORM;
+  const uint32_t slots = p.workers * p.places, rounds = 8 + 1000 / slots;
+
+  p.clients = 1000;
+  p.phases[0] = (struct phase){ .lasts_ns = rounds * p.job_ns, .load = 0.97 };
+  struct outcome o = world_run(&p);
+  const uint64_t calls = o.of[0].offered;
+  judge(&p,
+        o.streams <= 8 * calls && o.worker_wakes <= 4 * calls && o.director_wakes <= 4 * calls &&
+            o.idle_ns <= 50 * MS,
+        "at 97 %% load %.1f streams a job, %.1f and %.1f wake-ups; a worker idles for %" PRIu64
+        " ms",
+        (double)o.streams / (double)calls, (double)o.director_wakes / (double)calls,
+        (double)o.worker_wakes / (double)calls, o.idle_ns / MS);
+
+  p.phases[0] = (struct phase){ .lasts_ns = p.job_ns, .batch = 8 * slots };
+  o = world_run(&p);
+  judge(&p, o.took_ns <= 10 * p.job_ns, "a batch of 8 rounds takes %.1f",
+        (double)o.took_ns / (double)p.job_ns);
+
+  p.deadline_ns = 4 * p.job_ns;
+  p.phases[0] = p.phases[1] = (struct phase){ .lasts_ns = rounds * p.job_ns, .load = 2 };
+  o = world_run(&p);
+  judge(&p, o.of[1].goodput >= 0.9, "goodput at double load %.0f %%", 100 * o.of[1].goodput);
+
+  p.deadline_ns = 0;
+  p.clients = 8;
+  p.has_modest = true;
+  p.phases[0].load = 1.5;
+  p.phases[1] = (struct phase){ 0 };
+  o = world_run(&p);
+  /* A large pool also starts jobs while the lone one and its claims are on their way. */
+  const double meanwhile = (double)(4 * p.rtt_ns * slots) / (double)p.job_ns;
+  judge(&p, o.mean_overtaken <= 2 * p.clients + meanwhile,
+        "%.1f jobs of 8 batches go before a lone job, and at most %u", o.mean_overtaken,
+        o.overtaken);
+}
+
 static void make_up(struct plan *p, struct rn_rng *r) {
   p->directors = between(r, 0, DIRECTORS_MAX);
-  p->director_lcores = between(r, 1, 3);
-  p->workers = p->directors == 0 ? 1 : between(r, 1, between(r, 0, 19) == 0 ? WORKERS_MAX : 5);
-  p->worker_lcores = between(r, 1, LCORES_MAX);
+  p->director_lcores = between(r, 1, between(r, 0, 9) == 0 ? LCORES_MAX : 3);
+  p->workers = p->directors == 0 ? 1 : between(r, 1, between(r, 0, 19) == 0 ? 24 : 5);
+  p->worker_lcores = between(r, 1, between(r, 0, 9) == 0 ? LCORES_MAX : 4);
   p->places = between(r, 1, 3);
   p->service = (enum service)between(r, 0, p->directors == 0 ? SERVICE_UNDECLARED : SERVICE_MIXED);
   p->strategy = rn_bal_strategies[between(r, 0, RN_STRATEGY_COUNT - 1)];
@@ -376,12 +431,12 @@ int main(int argc, char **argv) {
     const char *name;
     void (*play)(struct plan p);
     uint32_t seeds;
-  } scenarios[] = { { "ideal", ideal, 3 },       { "short", short_jobs, 3 },
-                    { "goodput", goodput, 6 },   { "surge", surge, 6 },
-                    { "batch", batch, 3 },       { "calm", calm, 30 },
-                    { "hits", hits, 4 },         { "spared", spared, 40 },
-                    { "tail", tail, 4 },         { "troubles", troubles, 1500 },
-                    { "database", database, 12 } };
+  } scenarios[] = { { "ideal", ideal, 3 },        { "short", short_jobs, 3 },
+                    { "goodput", goodput, 6 },    { "surge", surge, 6 },
+                    { "batch", batch, 3 },        { "calm", calm, 30 },
+                    { "hits", hits, 4 },          { "spared", spared, 40 },
+                    { "tail", tail, 4 },          { "troubles", troubles, 1500 },
+                    { "database", database, 12 }, { "large", large, 40 } };
   uint32_t played = 0;
   struct seeds asked;
   if (!seeds_asked_for(argc, argv, usage, 0, &asked))

@@ -17,6 +17,7 @@
 #include <string.h>
 #include <sys/random.h>
 #include <time.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include <rte_ethdev.h>
@@ -26,11 +27,11 @@
 #define MBUFS       8192u
 #define NEIGHBOURS  256u
 #define TIDY_NS     UINT64_C(200000000)
-#define UDP_PORTS   64u /* the most that a port takes */
+#define UDP_PORTS   (RN_NEAR_PORTS_MAX + RN_FAR_PORTS_MAX)
 #define LINK_MS     15000u
 #define LINGER_MS   50u
-#define ASKS_MAX    10000u          /* a millisecond each */
-#define ASKS_ENOUGH (4 * UDP_PORTS) /* further ones, once each queue has a UDP port */
+#define ASKS_MAX    10000u /* a millisecond each */
+#define ASKS_ENOUGH 256u   /* further ones, once each queue has a UDP port */
 #define NOTES       16u
 
 /* An ARP or NDP message that another queue has received. */
@@ -171,6 +172,7 @@ static int make_link(struct device *dev, uint16_t queue) {
       rn_kernel_if(dev->port, &dev->config.port, cfg.kernel, flow_key, &cfg.nif) != RN_OK)
     return RN_ERR_NOENT;
   cfg.nif.udp_ports = dev->attached.udp_ports;
+  cfg.nif.far_ports = dev->attached.far_ports;
   void *mem = aligned_alloc(64, rn_link_footprint(NEIGHBOURS));
   return mem != NULL ? rn_link_init(mem, &cfg, &p->link) : RN_ERR_SYS;
 }
@@ -188,20 +190,40 @@ static void ask_from(struct bench_port *p, const struct rn_addr *to, uint16_t ud
   sink->commit(sink->ctx, &path, 0, RN_VERSION_ASK_BYTES);
 }
 
-/* Gives the queue port.listen_port + nth, if that is still among the bits of *left. */
-static void take_udp_port(struct bench_port *p, uint32_t nth, uint64_t *left) {
-  if (nth >= UDP_PORTS || (*left >> nth & 1) == 0)
+/* The device's UDP ports that no queue has yet. */
+struct ports_left {
+  uint32_t count;
+  uint16_t of[UDP_PORTS];
+};
+
+static struct ports_left all_udp_ports(const struct device *dev) {
+  struct ports_left all = { 0 };
+  for (uint32_t nth = 0; nth < RN_NEAR_PORTS_MAX; nth++) {
+    if ((dev->attached.udp_ports >> nth & 1) != 0)
+      all.of[all.count++] = (uint16_t)(dev->config.port.listen_port + nth);
+  }
+  for (uint32_t nth = 0; nth < dev->attached.far_ports.count; nth++)
+    all.of[all.count++] = (uint16_t)(dev->attached.far_ports.first + nth);
+  return all;
+}
+
+/* Gives the queue this port, if it is still left. */
+static void take_udp_port(struct bench_port *p, uint16_t udp_port, struct ports_left *left) {
+  uint32_t at = 0;
+  while (at < left->count && left->of[at] != udp_port)
+    at++;
+  if (at == left->count)
     return;
-  *left &= ~(UINT64_C(1) << nth);
-  p->udp_ports[p->udp_port_count++] = (uint16_t)(p->device->config.port.listen_port + nth);
+  memmove(left->of + at, left->of + at + 1, (--left->count - at) * sizeof(left->of[0]));
+  p->udp_ports[p->udp_port_count++] = udp_port;
   p->local.port = p->udp_ports[0];
 }
 
-static void hear_answers(struct bench_port *p, uint64_t *left) {
+static void hear_answers(struct bench_port *p, struct ports_left *left) {
   const struct rn_dgram *d;
   const size_t n = io_rx(p, rn_sys_now_ns(), &d);
   for (size_t i = 0; i < n; i++)
-    take_udp_port(p, d[i].path.local.port - p->device->config.port.listen_port, left);
+    take_udp_port(p, d[i].path.local.port, left);
   rn_link_rx_done(p->link);
   rn_link_flush(p->link, rn_sys_now_ns());
 }
@@ -211,14 +233,15 @@ static void hear_answers(struct bench_port *p, uint64_t *left) {
  * belongs to the queue at which its answer arrives. Returns how many queues have a port. */
 static uint32_t find_udp_ports(struct device *dev, const struct rn_addr *to) {
   const struct timespec pause = { .tv_nsec = 1000000 };
-  uint64_t left = dev->attached.udp_ports;
+  const struct ports_left all = all_udp_ports(dev);
+  struct ports_left left = all;
   uint32_t found = dev->count == 1;
-  for (uint32_t nth = 0; nth < UDP_PORTS && dev->count == 1; nth++)
-    take_udp_port(&dev->queues[0], nth, &left);
-  for (uint32_t asks = 0, spare = ASKS_ENOUGH; left != 0 && asks < ASKS_MAX && spare > 0; asks++) {
-    const uint32_t nth = asks % UDP_PORTS;
-    if ((left >> nth & 1) != 0)
-      ask_from(&dev->queues[nth % dev->count], to, (uint16_t)(dev->config.port.listen_port + nth));
+  while (dev->count == 1 && left.count > 0)
+    take_udp_port(&dev->queues[0], left.of[0], &left);
+  for (uint32_t asks = 0, spare = all.count + ASKS_ENOUGH;
+       left.count != 0 && asks < ASKS_MAX && spare > 0; asks++) {
+    ask_from(&dev->queues[asks % dev->count], to,
+             asks < all.count ? all.of[asks] : left.of[asks % left.count]);
     found = 0;
     for (uint32_t i = 0; i < dev->count; i++) {
       hear_answers(&dev->queues[i], &left);
@@ -252,7 +275,10 @@ static int open_device(struct device *dev, char *why, size_t why_bytes) {
                                       .grant = dev->attached.grant,
                                       .udp_ports = dev->attached.udp_ports,
                                       .queues = (uint16_t)dev->count,
-                                      .deals_ports = 16 * dev->count > UDP_PORTS,
+                                      .far_ports = dev->attached.far_ports,
+                                      .deals_ports = dev->attached.far_ports.count > 0
+                                                         ? dev->count > 1
+                                                         : 16 * dev->count > RN_NEAR_PORTS_MAX,
                                       .rx_descs = (uint16_t)c->port.rx_descriptors,
                                       .tx_descs = (uint16_t)c->port.tx_descriptors,
                                       .mbufs = rn_config_packet_buffers(c),
@@ -326,7 +352,8 @@ int bench_port_open(const struct rn_config *cfg, const struct rn_addr *to, uint3
   strcpy(dev->config.node.control_user, "keep");
   strcpy(dev->config.node.dataplane_user, "keep");
   dev->config.port.listen_port = (uint32_t)(40000 + rn_sys_now_ns() / 1000 % 20000);
-  dev->config.port.dial_ports = count > 1 || flows > UDP_PORTS ? UDP_PORTS : flows;
+  dev->config.port.dial_ports = MIN(rn_config_dial_ports_most(&cfg->port),
+                                    count > 1 ? MAX(RN_NEAR_PORTS_MAX, flows + count) : flows);
   rn_port_attach_init(&dev->attached);
   dev->count = count;
   dev->open = count;

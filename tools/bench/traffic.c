@@ -104,7 +104,7 @@ bool traffic_is_uneven(const struct bench_options *o, const struct bench_traffic
   const char *remedy = "Check that the node's card spreads UDP flows by their ports (RSS)";
   if (o->shares_port)
     remedy = "Leave out --shared-port";
-  else if (o->connections < 4 * t->lcore_count)
+  else if (o->connections < 10 * t->lcore_count)
     remedy = "Use more --connections";
   else if (strstr(t->node, "vhost_user") != NULL)
     remedy = "Behind Open vSwitch, set other_config:tx-steering=hash on the node's interface. "

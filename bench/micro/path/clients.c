@@ -89,7 +89,7 @@ void clients_turn(struct clients *c) {
     const size_t count = rn_link_rx(c->link, now_ns, &dgrams, &frames);
     rn_quic_rx(q, now_ns, dgrams, count);
     rn_link_rx_done(c->link);
-  } while (lan_has_frames(c->host));
+  } while (lan_has_frames(c->host, 0));
   if (rn_wheel_next_expiry(rn_quic_wheel(q)) <= now_ns)
     rn_wheel_fire(rn_quic_wheel(q), now_ns);
   if (c->peer.base.closed > 0)

@@ -9,6 +9,7 @@
 #include "dataplane/port/eal.h"
 #include "dataplane/port/link.h"
 #include "harness/peer.h"
+#include "util/hash.h"
 #include "util/layout.h"
 #include "util/list.h"
 
@@ -38,15 +39,32 @@ static struct lan_host *receiver_of(const struct rte_mbuf *m) {
   return &hosts[idx];
 }
 
+/* The first host's clients are spread evenly, and other flows by a hash. */
+static struct lan_queue *queue_of(struct lan_host *to, const struct rte_mbuf *m) {
+  const uint8_t *frame = rte_pktmbuf_mtod(m, const uint8_t *), *ip = frame + RN_ETH_BYTES;
+  const uint8_t *udp = ip + RN_IP4_BYTES;
+  const uint32_t source = (uint32_t)udp[0] << 8 | udp[1], port = (uint32_t)udp[2] << 8 | udp[3];
+  const uint16_t queues = to->port.queues;
+  if (queues == 1 || frame[RN_ETH_BYTES - 1] == (uint8_t)RN_ETHERTYPE_ARP)
+    return &to->queues[0];
+  if (port >= RN_FAR_PORTS_FROM)
+    return &to->queues[(port - RN_FAR_PORTS_FROM) % queues];
+  if (port != LAN_NODE_PORT)
+    return &to->queues[rn_port_queue_of(port - LAN_NODE_PORT, queues)];
+  const uint64_t hash = rn_siphash((const uint8_t[16]){ 0 }, ip + 12, 12);
+  return &to->queues[(ip[13] == 0 && ip[14] == 0 ? source + 64U * ip[15] : hash) % queues];
+}
+
 static uint16_t tx_burst(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n) {
   struct lan_host *from = RN_LIST_ENTRY(p, struct lan_host, port);
   (void)queue;
   for (uint16_t i = 0; i < n; i++) {
     struct lan_host *to = receiver_of(m[i]);
+    struct lan_queue *q = queue_of(to, m[i]);
     if (to == from) /* it announces its own address */
       rte_pktmbuf_free(m[i]);
     else
-      to->queue[to->arrived++ & queue_mask] = m[i];
+      q->frames[q->arrived++ & queue_mask] = m[i];
   }
   from->sent += n;
   return n;
@@ -54,10 +72,11 @@ static uint16_t tx_burst(struct rn_port *p, uint16_t queue, struct rte_mbuf **m,
 
 static uint16_t rx_burst(struct rn_port *p, uint16_t queue, struct rte_mbuf **m, uint16_t n) {
   struct lan_host *h = RN_LIST_ENTRY(p, struct lan_host, port);
+  struct lan_queue *q = &h->queues[queue];
   uint16_t count = 0;
-  (void)queue;
-  while (count < n && count < h->burst && lan_has_frames(h))
-    m[count++] = h->queue[h->received++ & queue_mask];
+  while (count < n && count < h->burst && q->arrived > q->taken)
+    m[count++] = q->frames[q->taken++ & queue_mask];
+  h->received += count;
   return count;
 }
 
@@ -69,8 +88,9 @@ static const struct rn_port_driver driver = {
   .flows_stay = true, .rx_burst = rx_burst, .tx_burst = tx_burst, .missed = missed, .state = state
 };
 
-void lan_start(uint32_t count) {
-  const uint32_t cache = 256, mbufs = FRAMES + 2 * cache + count * RN_LINK_BURST;
+void lan_start(uint32_t count, uint32_t queues) {
+  const uint32_t cache = 256,
+                 mbufs = (queues > 1 ? 4 : 1) * FRAMES + 2 * cache + count * queues * RN_LINK_BURST;
   const struct rn_eal_config eal = { .lcore_count = 1,
                                      .cpus = { -1 },
                                      .memory_mb = 16 + mbufs / 256 };
@@ -88,12 +108,16 @@ void lan_start(uint32_t count) {
     hosts[i] = (struct lan_host){
       .port = { .driver = &driver,
                 .info = { .mtu = 1500, .mac = { 2, 0, 0, 0, (uint8_t)(i >> 8), (uint8_t)i } },
-                .queues = 1,
-                .makes_sums = true,
-                .fds = { -1 },
-                .pools = { pool } },
+                .queues = (uint16_t)(i > 0 ? queues : 1),
+                .dealt = i > 0 && queues > 1,
+                .makes_sums = true },
       .burst = RN_LINK_BURST,
-      .queue = (struct rte_mbuf **)region_new((queue_mask + 1) * sizeof(struct rte_mbuf *)),
     };
+    for (uint32_t q = 0; q < hosts[i].port.queues; q++) {
+      hosts[i].port.fds[q] = -1;
+      hosts[i].port.pools[q] = pool;
+      hosts[i].queues[q].frames =
+          (struct rte_mbuf **)region_new((queue_mask + 1) * sizeof(struct rte_mbuf *));
+    }
   }
 }

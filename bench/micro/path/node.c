@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "bench/micro/path/machine.h"
@@ -35,14 +36,20 @@ static const struct rn_config *configure(uint32_t host_idx, const char *of_role)
   char text[1024];
   snprintf(text, sizeof(text),
            "port: { driver: \"null\", mode: owned, addresses: [%u.%u.%u.%u/%d], listen_port: %d }\n"
-           "lcores: { count: 1 }\n"
+           "lcores: { count: %u }\n"
            "cluster: { enabled: true, ca: /ca.crt }\n%s",
-           a.ip[0], a.ip[1], a.ip[2], a.ip[3], LAN_PREFIX_BITS, NODE_PORT, of_role);
+           a.ip[0], a.ip[1], a.ip[2], a.ip[3], LAN_PREFIX_BITS, LAN_NODE_PORT,
+           lan_host(host_idx)->port.queues, of_role);
   if (rn_config_load_text("the configuration", text, strlen(text), &cfg, errors) != RN_OK) {
     rn_config_errors_print(errors, stderr);
     errx(1, "a node refuses its configuration");
   }
   rn_config_errors_free(errors);
+  if (cfg.lcores.count > 16) { /* valgrind has too little address space for the defaults */
+    cfg.limits.streams = cfg.limits.calls = cfg.limits.send_segments = 16384;
+    cfg.limits.bulk_segments = 1024;
+    cfg.limits.connection_heap = 32U << 20;
+  }
   return &cfg;
 }
 
@@ -65,7 +72,6 @@ static void make_region(struct node *n, const struct rn_config *cfg) {
   void *region = zeroed(bytes);
   must(rn_topo_build(region, bytes, &topo, &texts, 1, why, sizeof(why)), why);
   must(rn_topo_attach(region, bytes, &n->view, why, sizeof(why)), why);
-  must(rn_topo_control_rings(&n->view, 0, &n->from_lcore, &n->to_lcore), "the rings");
 }
 
 static struct rn_strike *strike_new(void) {
@@ -82,23 +88,45 @@ static struct node *node_new(uint32_t host_idx, const struct pki *pki, const cha
   n->host = lan_host(host_idx);
   n->pki = pki;
   make_region(n, configure(host_idx, of_role));
-  n->shared = (struct rn_lcore_shared){ .view = &n->view,
-                                        .port = &n->host->port,
-                                        .udp_ports = 1,
-                                        .tsc_hz = UINT64_MAX, /* a tick takes no time */
-                                        .strike = strike_new(),
-                                        .stop = &never };
+  const uint32_t count = n->view.topo.lcore_count;
+  const bool deals = count > 1 && n->view.topo.config.director.enabled;
+  if (deals && count > 4) /* as port.dial_ports does, with a driver that has far ports */
+    n->host->port.far_ports =
+        (struct rn_port_range){ RN_FAR_PORTS_FROM,
+                                (uint16_t)MIN(RN_NEAR_PORTS_MAX * (count - 1), RN_FAR_PORTS_MAX) };
+  n->lcores = zeroed(count * sizeof(*n->lcores));
+  n->end = n->lcores + count;
+  n->shared =
+      (struct rn_lcore_shared){ .view = &n->view,
+                                .port = &n->host->port,
+                                .udp_ports = deals ? UINT64_MAX : 1,
+                                .rings =
+                                    count > 1 ? rn_lcore_memory(rn_steer_footprint(count)) : NULL,
+                                .tsc_hz = UINT64_MAX, /* a tick takes no time */
+                                .strike = strike_new(),
+                                .stop = &never };
   must(rn_modules_share(rn_module_list, &n->view.topo, rn_lcore_memory, n->shared.modules),
        "the modules");
-  must(rn_lcore_setup(&n->lcore, &n->shared, 0, why, sizeof(why)), why);
-  rn_lcore_begin(&n->lcore);
+  for (uint32_t i = 0; i < count; i++) {
+    struct node_lcore *l = &n->lcores[i];
+    l->node = n;
+    must(rn_topo_control_rings(&n->view, i, &l->from_lcore, &l->to_lcore), "the rings");
+    must(rn_lcore_setup(&l->lcore, &n->shared, i, why, sizeof(why)), why);
+    rn_lcore_begin(&l->lcore);
+  }
   return n;
+}
+
+static void tell_lcore(struct node_lcore *l, enum rn_msg_type type, const void *fixed,
+                       const void *tail, size_t tail_bytes) {
+  must(rn_msg_push(&l->to_lcore, type, fixed, tail, tail_bytes), "a message to an lcore");
+  l->has_news = true;
 }
 
 static void tell(struct node *n, enum rn_msg_type type, const void *fixed, const void *tail,
                  size_t tail_bytes) {
-  must(rn_msg_push(&n->to_lcore, type, fixed, tail, tail_bytes), "a message to an lcore");
-  n->has_news = true;
+  for (struct node_lcore *l = n->lcores; l < n->end; l++)
+    tell_lcore(l, type, fixed, tail, tail_bytes);
 }
 
 /* ---- a worker ---- */
@@ -125,7 +153,8 @@ static void attach_app(struct node *n) {
   n->attachment = (struct attachment){ .maps = n->shared.modules[module_idx],
                                        .calls = n->view.topo.config.apps.open_calls,
                                        .tell = tell_of_app,
-                                       .ctx = n };
+                                       .ctx = n,
+                                       .lcores = n->view.topo.lcore_count };
   attachment_listen(&n->attachment);
   if (pthread_create(&control, NULL, accept_app, &n->attachment) != 0)
     errx(1, "cannot start a thread");
@@ -148,7 +177,7 @@ struct node *node_new_worker(uint32_t host_idx, const struct pki *pki) {
 /* ---- a director ---- */
 
 static void place_worker(const void *first_host_idx, struct rn_bal_worker *w) {
-  w->addr = lan_addr(*(const uint32_t *)first_host_idx + w->slot, 0, NODE_PORT);
+  w->addr = lan_addr(*(const uint32_t *)first_host_idx + w->slot, 0, LAN_NODE_PORT);
   rn_offer_add(&w->offer, rn_bal_key(NODE_METHOD, strlen(NODE_METHOD)));
 }
 
@@ -177,14 +206,15 @@ struct node *node_new_director(uint32_t host_idx, const struct pki *pki, uint32_
 
 /* ---- turns ---- */
 
-bool node_is_due(const struct node *n) {
-  return n->has_news || lan_has_frames(n->host) || rn_quic_tx_pending(n->lcore.quic) ||
-         rn_wheel_next_expiry(&n->lcore.wheel) <= machine_now_ns();
+bool node_is_due(const struct node_lcore *l) {
+  return l->has_news || lan_has_frames(l->node->host, l->lcore.idx) ||
+         rn_quic_tx_pending(l->lcore.quic) ||
+         rn_wheel_next_expiry(&l->lcore.wheel) <= machine_now_ns();
 }
 
-void node_set_clock(struct node *n) {
-  struct rn_lcore *lc = &n->lcore;
-  n->has_news = false;
+void node_set_clock(struct node_lcore *l) {
+  struct rn_lcore *lc = &l->lcore;
+  l->has_news = false;
   if (lc->now_ns < machine_now_ns())
     lc->now_ns = machine_now_ns();
   rn_wheel_set_now(&lc->wheel, lc->now_ns);
@@ -192,21 +222,22 @@ void node_set_clock(struct node *n) {
   lc->tsc = (struct rn_tsc){ .base_ns = lc->now_ns + NODE_TURN_NS, .seen_tsc = UINT64_MAX };
 }
 
-static void sign(struct node *n, const struct rn_msg *m) {
+static void sign(struct node_lcore *l, const struct rn_msg *m) {
   uint8_t signature[RN_MSG_SIGN_RSP_TAIL_MAX];
-  const size_t len =
-      pki_sign(n->pki, m->sign_req.scheme, m->tail, m->tail_bytes, signature, sizeof(signature));
-  tell(n, RN_MSG_SIGN_RSP, &(struct rn_msg_sign_rsp){ .job = m->sign_req.job }, signature, len);
+  const size_t len = pki_sign(l->node->pki, m->sign_req.scheme, m->tail, m->tail_bytes, signature,
+                              sizeof(signature));
+  tell_lcore(l, RN_MSG_SIGN_RSP, &(struct rn_msg_sign_rsp){ .job = m->sign_req.job }, signature,
+             len);
 }
 
-void node_control(struct node *n) {
+void node_control(struct node_lcore *l) {
   static struct rn_msg m;
-  while (rn_msg_pop(&n->from_lcore, RN_MSG_TO_CONTROL, &m) == RN_OK) {
+  while (rn_msg_pop(&l->from_lcore, RN_MSG_TO_CONTROL, &m) == RN_OK) {
     if (m.type == RN_MSG_SIGN_REQ)
-      sign(n, &m);
+      sign(l, &m);
     else if (m.type == RN_MSG_APP_DONE)
       must(m.app_done.status, "a worker refuses its application");
   }
-  rn_ring_release(&n->from_lcore);
-  n->has_news |= rn_ring_used(&n->to_lcore) > 0;
+  rn_ring_release(&l->from_lcore);
+  l->has_news |= rn_ring_used(&l->to_lcore) > 0;
 }

@@ -23,7 +23,7 @@ size_t rn_cid_codec_footprint(void) { return sizeof(struct rn_cid_codec); }
 
 int rn_cid_codec_init(void *mem, const struct rn_cid_config *cfg, struct rn_cid_codec **out) {
   if (!rn_aes_usable() || cfg->config_id > 6 || cfg->lcore_count == 0 ||
-      cfg->lcore_idx >= cfg->lcore_count || (cfg->clear_id != 0 && cfg->lcore_count > 32))
+      cfg->lcore_idx >= cfg->lcore_count || (cfg->clear_id != 0 && cfg->lcore_count > 64))
     return RN_ERR_INVAL;
   struct rn_cid_codec *k = mem;
   *k = (struct rn_cid_codec){
@@ -81,9 +81,9 @@ RN_AES_TARGET static uint64_t feistel(const struct rn_cid_codec *k, uint64_t v, 
 
 static void make_clear(const struct rn_cid_codec *k, uint32_t slot, uint32_t gen,
                        const uint8_t rnd[6], uint8_t out[RN_CID_BYTES]) {
-  const uint64_t v = (uint64_t)k->epoch << 56 | (uint64_t)k->lcore_idx << 51 |
-                     (uint64_t)(slot & CLEAR_SLOT_NONE) << 34 | (uint64_t)(gen & 0xffff) << 18 |
-                     (get24(rnd + 3) & 0x3ffff);
+  const uint64_t v = (uint64_t)k->epoch << 56 | (uint64_t)k->lcore_idx << 50 |
+                     (uint64_t)(slot & CLEAR_SLOT_NONE) << 33 | (uint64_t)(gen & 0xffff) << 17 |
+                     (get24(rnd + 3) & 0x1ffff);
   out[0] = k->first;
   put64(out + 1, k->clear_id);
   put64(out + 9, feistel(k, v, true));
@@ -94,12 +94,12 @@ read_clear(const struct rn_cid_codec *k, const uint8_t *cid, struct rn_cid *out)
   if (get64(cid + 1) != k->clear_id)
     return RN_CID_FOREIGN;
   const uint64_t v = feistel(k, get64(cid + 9), false);
-  const uint32_t slot = v >> 34 & CLEAR_SLOT_NONE;
+  const uint32_t slot = v >> 33 & CLEAR_SLOT_NONE;
   *out = (struct rn_cid){ .server_id = k->server_id,
                           .epoch = (uint8_t)(v >> 56),
-                          .lcore_idx = v >> 51 & 31,
+                          .lcore_idx = v >> 50 & 63,
                           .slot = slot != CLEAR_SLOT_NONE ? slot : RN_CID_SLOT_NONE,
-                          .gen = v >> 18 & 0xffff };
+                          .gen = v >> 17 & 0xffff };
   if (out->epoch != k->epoch || out->lcore_idx >= k->lcore_count)
     return RN_CID_STALE;
   return out->lcore_idx == k->lcore_idx ? RN_CID_OURS : RN_CID_LCORE;

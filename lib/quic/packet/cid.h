@@ -14,7 +14,7 @@
  * four Feistel rounds of AES encrypt. The sizes in that half are bits:
  *
  *   octet 0        1              9                                                     17
- *         | id,len | clear_id (8) | epoch 8 | lcore 5 | slot 17 | gen 16 | serial number 18 | */
+ *         | id,len | clear_id (8) | epoch 8 | lcore 6 | slot 17 | gen 16 | serial number 17 | */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -64,7 +64,7 @@ size_t rn_cid_codec_footprint(void);
  * Nothing to release. */
 int rn_cid_codec_init(void *mem, const struct rn_cid_config *cfg, struct rn_cid_codec **out);
 
-/* Writes a fresh CID. rnd: 6 random bytes. With clear_id only the last 18 bits count, which would
+/* Writes a fresh CID. rnd: 6 random bytes. With clear_id only the last 17 bits count, which would
  * collide by chance: give it a counter then. */
 void rn_cid_make(const struct rn_cid_codec *k, uint32_t slot, uint32_t gen, const uint8_t rnd[6],
                  uint8_t out[RN_CID_BYTES]);

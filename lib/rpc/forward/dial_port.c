@@ -18,10 +18,17 @@
 /* After this time, probe again: the peer may have restarted with another number of lcores. */
 #define FRESH_NS UINT64_C(60000000000)
 
+/* With fewer ports than this for each lcore of the peer, or more lcores, an lcore often cannot
+ * reach its own part. It then takes up to WIDE_PARTS times as many, those next to its part. */
+#define PORTS_TO_AIM  4U
+#define LCORES_TO_AIM 8U
+#define WIDE_PARTS    8U
+
 struct place {
   struct rn_path path; /* local.port 0; remote.family 0: unused */
   uint64_t ports;      /* ports that may be good; 0: the next dial probes again */
   uint64_t good;       /* ports whose answers came to us */
+  uint64_t own;        /* ports that the driver brings to us */
   uint64_t begun_ns;
   uint64_t asked_ns; /* time of the last probe */
   uint32_t next;     /* next port to probe, counted from the first one probed */
@@ -31,6 +38,7 @@ struct place {
   struct rn_dial_lcores lcores;
   /* By the number of a connection: 1 + the lcore of our part that it took last; 0: none. */
   uint8_t taken[RN_DIAL_PORTS_MAX];
+  uint16_t far[RN_DIAL_PORTS_MAX]; /* the far port that has this bit; 0: none */
 };
 
 struct rn_dial_port {
@@ -120,31 +128,47 @@ static bool is_reached(const struct place *p, uint32_t turn) {
   return ports_to(p->good, &p->lcores, turn % p->lcores.count) != 0;
 }
 
+static bool can_aim(const struct place *p) {
+  return p->lcores.count <= LCORES_TO_AIM &&
+         (p->lcores.count <= PORTS_TO_AIM || count_of(p->ports) >= PORTS_TO_AIM * p->lcores.count);
+}
+
+/* Among how many lcores of the peer this one chooses, from the first of its part on. */
+static uint32_t span_of(const struct rn_dial_port *d, const struct place *p) {
+  return can_aim(p) ? part_count(d, p) : p->lcores.count;
+}
+
+static uint32_t wanted_count(const struct rn_dial_port *d, const struct place *p) {
+  const uint32_t span = span_of(d, p), wide = WIDE_PARTS * part_count(d, p);
+  return span < wide ? span : wide;
+}
+
 uint32_t rn_dial_port_spread(const struct rn_dial_port *d, const struct rn_addr *remote) {
   const struct place *p = &d->places[place_idx(d, remote)];
   if (!rn_addr_eq(&p->path.remote, remote))
     return 1;
-  const uint32_t part = part_count(d, p);
+  const uint32_t wanted = wanted_count(d, p), first = d->cfg.lcore_idx * part_count(d, p);
   if (p->next < count_of(p->ports)) /* the next dial probes the other ports */
-    return part;
+    return wanted;
   uint32_t reached = 0;
-  for (uint32_t i = 0; i < part; i++)
-    reached += is_reached(p, d->cfg.lcore_idx * part + i);
+  for (uint32_t i = 0; i < span_of(d, p) && reached < wanted; i++)
+    reached += is_reached(p, first + i);
   return reached > 0 ? reached : 1;
 }
 
 /* The turn of rn_dial_port_choose for a connection. The first connections take the lcores of our
- * part that no other one has taken, and those within reach before the rest. */
+ * span that no other one has taken, and those within reach before the rest. */
 static uint32_t turn_of(const struct rn_dial_port *d, const struct place *p, uint32_t nth) {
-  const uint32_t part = part_count(d, p), first = d->cfg.lcore_idx * part;
+  const uint32_t span = span_of(d, p), wanted = wanted_count(d, p);
+  const uint32_t first = d->cfg.lcore_idx * part_count(d, p);
   uint32_t turn = first + nth;
   uint64_t taken = 0;
-  if (nth >= part)
+  if (nth >= wanted)
     return turn;
-  for (uint32_t i = 0; i < part; i++)
+  for (uint32_t i = 0; i < wanted; i++)
     taken |= i != nth && p->taken[i] != 0 ? UINT64_C(1) << (p->taken[i] - 1) : 0;
-  for (uint32_t i = 0; i < part; i++) {
-    const uint32_t next = first + (nth + i) % part;
+  for (uint32_t i = 0; i < span; i++) {
+    const uint32_t next = first + (can_aim(p) ? (nth + i) % span : i);
     if ((taken >> next % p->lcores.count & 1) != 0)
       continue;
     turn = next;
@@ -152,6 +176,10 @@ static uint32_t turn_of(const struct rn_dial_port *d, const struct place *p, uin
       break;
   }
   return turn;
+}
+
+static uint16_t port_at(const struct rn_dial_port *d, const struct place *p, uint32_t bit) {
+  return p->far[bit] != 0 ? p->far[bit] : (uint16_t)(d->cfg.first_port + bit);
 }
 
 static struct rn_path without_port(const struct rn_path *path) {
@@ -168,13 +196,13 @@ static void ask_some(struct rn_dial_port *d, struct place *p, uint64_t now_ns) {
   p->asked_ns = now_ns;
   for (uint32_t i = 0; i < BATCH && p->next < count; i++) {
     const uint32_t port = nth_bit(p->ports, (d->cfg.lcore_idx * BATCH + p->next++) % count);
-    path.local.port = (uint16_t)(d->cfg.first_port + port);
+    path.local.port = port_at(d, p, port);
     d->cfg.ask(d->cfg.ctx, &path);
   }
 }
 
-static int dial_port_take(const struct rn_dial_port *d, uint32_t port, struct rn_path *path) {
-  path->local.port = (uint16_t)(d->cfg.first_port + port);
+static int dial_port_take(uint16_t port, struct rn_path *path) {
+  path->local.port = port;
   return RN_OK;
 }
 
@@ -184,7 +212,24 @@ static uint64_t maybe_good(const struct rn_dial_port *d, const struct rn_path *p
                             ? rn_dial_port_good(d->cfg.rss, (uint16_t)d->cfg.lcore_idx,
                                                 d->cfg.first_port, d->cfg.ports, path)
                             : 0;
+  if (d->cfg.rss != NULL && d->cfg.far.count > 0)
+    return good | 1;
   return good != 0 ? good : d->cfg.ports;
+}
+
+static void add_far_ports(const struct rn_dial_port *d, struct place *p) {
+  const struct rn_dial_port_config *cfg = &d->cfg;
+  struct rn_path path = p->path;
+  for (uint32_t i = 0; i < cfg->far.count && (p->ports | 1) != UINT64_MAX;
+       i += cfg->far_step != 0 ? cfg->far_step : 1U) {
+    const uint32_t bit = nth_bit(~(p->ports | 1), 0);
+    path.local.port = (uint16_t)(cfg->far.first + i);
+    if (cfg->far_step == 0 && rn_rss_queue(cfg->rss, &path) != cfg->lcore_idx)
+      continue;
+    p->far[bit] = path.local.port;
+    p->ports |= UINT64_C(1) << bit;
+    p->own |= (uint64_t)(cfg->far_step != 0) << bit;
+  }
 }
 
 /* Forgets the answers, so that the ports are probed. The connections to the same peer remain. */
@@ -193,21 +238,23 @@ static void begin_asking(const struct rn_dial_port *d, struct place *p, const st
   const struct place before = rn_path_eq(&p->path, of) ? *p : (struct place){ 0 };
   *p = (struct place){ .path = *of,
                        .ports = maybe_good(d, of),
+                       .own = d->cfg.own_ports,
                        .begun_ns = now_ns,
                        .closed = before.ports == 0 ? before.closed : 0,
                        .asking = true,
                        .was_heard = before.was_heard,
                        .lcores.count = 1 };
   memcpy(p->taken, before.taken, sizeof(p->taken));
+  add_far_ports(d, p);
 }
 
 /* The ports to choose from if the peer has answered no probe. */
-static uint64_t unheard_ports(const struct rn_dial_port *d, const struct place *p) {
-  if (d->cfg.own_ports == 0)
+static uint64_t unheard_ports(const struct place *p) {
+  if (p->own == 0)
     return p->ports;
   /* A firewall may pass only the first port. But a peer that was heard is more likely down. */
   const uint32_t every = p->was_heard ? 16 : 2;
-  return p->closed % every == every - 1 ? 1 : d->cfg.own_ports;
+  return p->closed % every == every - 1 ? 1 : p->own;
 }
 
 uint64_t rn_dial_port_id(const struct rn_dial_port *d, const struct rn_path *path) {
@@ -216,8 +263,8 @@ uint64_t rn_dial_port_id(const struct rn_dial_port *d, const struct rn_path *pat
 
 int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urgent,
                  struct rn_path *path) {
-  if (count_of(d->cfg.ports) == 1)
-    return dial_port_take(d, nth_bit(d->cfg.ports, 0), path);
+  if (count_of(d->cfg.ports) == 1 && d->cfg.far.count == 0)
+    return dial_port_take((uint16_t)(d->cfg.first_port + nth_bit(d->cfg.ports, 0)), path);
   struct place *p = place_of(d, &path->remote);
   const struct rn_path of = without_port(path);
   const bool same = rn_path_eq(&p->path, &of);
@@ -227,27 +274,29 @@ int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urg
     begin_asking(d, p, &of, now_ns);
   const uint32_t count = count_of(p->ports), turn = turn_of(d, p, nth);
   const bool known = is_reached(p, turn);
-  if (p->next < count && !(known && urgent)) {
+  /* Far ports are many, so they are probed only as long as connections need them. */
+  if (p->next < count && !(known && (urgent || (d->cfg.far.count > 0 && nth == 0)))) {
     ask_some(d, p, now_ns);
     return RN_ERR_AGAIN;
   }
   const uint64_t patience_ns = p->good == 0 ? SILENT_NS : urgent ? URGENT_NS : SLOW_NS;
-  const bool all_heard = d->cfg.own_ports != 0 && (d->cfg.own_ports & ~p->good) == 0;
+  const bool all_heard = p->own != 0 && (p->own & ~p->good) == 0;
   if (!known && !all_heard && now_ns - p->asked_ns < patience_ns)
     return RN_ERR_AGAIN;
   if (p->good != 0) {
     p->asking = false;
     if (nth < RN_DIAL_PORTS_MAX)
-      p->taken[nth] = (uint8_t)(known && nth < part_count(d, p) ? 1 + turn % p->lcores.count : 0);
+      p->taken[nth] = (uint8_t)(known && nth < wanted_count(d, p) ? 1 + turn % p->lcores.count : 0);
     const uint32_t later = turn + (uint32_t)p->closed * p->lcores.count; /* the same lcore */
-    return dial_port_take(d, rn_dial_port_choose(p->good, &p->lcores, later), path);
+    return dial_port_take(port_at(d, p, rn_dial_port_choose(p->good, &p->lcores, later)), path);
   }
-  const uint64_t ports = unheard_ports(d, p);
-  d->blind += (ports & ~d->cfg.own_ports) != 0 && p->ports == d->cfg.ports;
+  const uint64_t ports = unheard_ports(p);
+  const uint16_t port = port_at(d, p, nth_bit(ports, turn % count_of(ports)));
+  d->blind += (ports & ~p->own) != 0 && (p->own != 0 || p->ports == d->cfg.ports);
   *p = (struct place){
     .path = of, .closed = p->closed, .was_heard = p->was_heard, .lcores.count = 1
   };
-  return dial_port_take(d, nth_bit(ports, turn % count_of(ports)), path);
+  return dial_port_take(port, path);
 }
 
 void rn_dial_port_closed(struct rn_dial_port *d, const struct rn_addr *remote) {
@@ -260,14 +309,17 @@ void rn_dial_port_heard(struct rn_dial_port *d, const struct rn_path *path,
                         struct rn_vneg_lcore from) {
   struct place *p = place_of(d, &path->remote);
   const struct rn_path of = without_port(path);
-  const uint32_t port = (uint16_t)(path->local.port - d->cfg.first_port);
-  if (!rn_path_eq(&p->path, &of) || port >= RN_DIAL_PORTS_MAX || (d->cfg.ports >> port & 1) == 0)
+  uint32_t port = 0;
+  while (port < RN_DIAL_PORTS_MAX && port_at(d, p, port) != path->local.port)
+    port++;
+  if (!rn_path_eq(&p->path, &of) || port == RN_DIAL_PORTS_MAX ||
+      (p->far[port] == 0 && (d->cfg.ports >> port & 1) == 0))
     return;
   const uint8_t idx = from.idx % RN_DIAL_PORTS_MAX;
   const uint8_t count = from.count > idx ? from.count : idx + 1;
   if (p->lcores.count < count)
     p->lcores.count = count < RN_DIAL_PORTS_MAX ? count : RN_DIAL_PORTS_MAX;
   p->good |= UINT64_C(1) << port;
-  p->was_heard |= (p->good & d->cfg.own_ports) != 0;
+  p->was_heard |= (p->good & (p->own | d->cfg.own_ports)) != 0;
   p->lcores.reached[port] = idx;
 }

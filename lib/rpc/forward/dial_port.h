@@ -22,6 +22,7 @@
 
 #include "quic/packet/retry.h"
 #include "util/addr.h"
+#include "util/sets/port_range.h"
 #include "util/rss.h"
 
 #define RN_DIAL_PORTS_MAX 64u
@@ -30,11 +31,15 @@ struct rn_dial_port;
 
 struct rn_dial_port_config {
   uint16_t first_port;
-  /* Bit i: first_port + i may be used. Not 0. With a single bit set there is no choice, and no
-   * probe. */
+  /* Bit i: first_port + i may be used. Not 0. With a single bit set and no far ports there is no
+   * choice, and no probe. */
   uint64_t ports;
   /* 0, or all of these but the first: the driver brings them to this lcore, whatever the peer. */
   uint64_t own_ports;
+  /* Further ports, which take the bits that are of no use for a peer. The driver brings every
+   * far_step-th one to this lcore, from the first on. far_step 0: rss decides. */
+  struct rn_port_range far;
+  uint16_t far_step;
   uint32_t lcore_idx;   /* index of the owning lcore, and of its queue */
   uint32_t lcore_count; /* of this node; 0: as many as any peer has */
   /* How the device chooses the queue; NULL: not known. Kept, not copied. */
@@ -65,8 +70,9 @@ int rn_dial_port(struct rn_dial_port *d, uint64_t now_ns, uint32_t nth, bool urg
 
 /* How many connections to the peer this lcore needs, so that the node's lcores together reach all
  * lcores of the peer. An lcore that no good port reaches does not count: its connection would
- * double the calls of another lcore. A late answer can raise the number. 1 if the peer's lcores are
- * not known. */
+ * double the calls of another lcore. A late answer can raise the number. If this lcore's ports are
+ * too few to aim at a lcore of the peer, it is higher, so that chance leaves none out. 1 if the
+ * peer's lcores are not known. */
 uint32_t rn_dial_port_spread(const struct rn_dial_port *d, const struct rn_addr *remote);
 
 /* Call when a connection to this peer has ended, or its dial has failed. The next dial takes the

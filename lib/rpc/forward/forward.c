@@ -114,7 +114,9 @@ int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forw
   memcpy(f->hash_key, p->hash_key, sizeof(f->hash_key));
   f->dispatch = rn_dispatch_init(
       base + l.dispatch, &(struct rn_dispatch_params){ .limits = dispatch_limits(&p->limits),
-                                                       .places = p->places,
+                                                       .slots = p->slots,
+                                                       .boards = p->boards,
+                                                       .seed = p->seed,
                                                        .grace_ns = p->grace_ns,
                                                        .wheel = f->wheel,
                                                        .ops = &fwd_dispatch_ops,

@@ -193,10 +193,13 @@ struct rn_forward_params {
   struct rn_forward_config config;
   struct rn_quic *quic; /* must outlive the forwarder, as must the pool and the server */
   struct rn_pool *pool;
-  struct rn_rpc_server *server;   /* its hooks learn how calls end */
-  struct rn_places_params places; /* as in struct rn_dispatch_params */
-  const uint64_t *grace_ns;       /* the same */
-  uint8_t hash_key[16];           /* random, because clients choose the names of methods */
+  struct rn_rpc_server *server; /* its hooks learn how calls end */
+  struct rn_slots_params slots; /* as in struct rn_dispatch_params */
+  struct rn_boards boards;      /* the same */
+  uint64_t seed;                /* the same */
+  const uint64_t *grace_ns;     /* the same */
+  /* Random, because clients choose the names of methods. Lcores with boards have the same one. */
+  uint8_t hash_key[16];
   const struct rn_forward_ops *ops;
   void *ctx; /* first argument of every function in ops */
 };

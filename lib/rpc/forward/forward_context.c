@@ -7,7 +7,7 @@
 #include <assert.h>
 #include <string.h>
 
-#define TRY_BYTES   14U /* TRAITS, CALLER_KEY, NO_QUEUE and ATTEMPTS */
+#define TRY_BYTES   20U /* TICKET, TRAITS, CALLER_KEY, NO_QUEUE and ATTEMPTS */
 #define SHORT_BYTES 48U /* kept fields up to this length are copied behind those */
 #define FIELDS_MAX  (RN_BLOCK_FIELDS_MAX - RN_CONTEXT_HEAD_BYTES - TRY_BYTES)
 #define CHUNKS_MAX  4u /* that kept fields can take */
@@ -59,9 +59,15 @@ int context_write(struct fwd_try *t, const uint8_t *data, size_t len, bool fin) 
   const uint64_t left_ns = time_left_ns(k, k->req.end > len ? k->req.end : len);
   const bool no_queue = k->replay != REPLAY_NONE, counts = k->retry.attempts > 0 || k->resends;
   const uint8_t traits = marks_traits(t);
-  const size_t own = (traits != 0 ? 3U : 0) + 6 + (no_queue ? 2U : 0) + (counts ? 3U : 0);
+  const size_t own = (traits != 0 ? 3U : 0) + 6 + (no_queue ? 2U : 0) + (counts ? 3U : 0) +
+                     (t->ticket != 0 ? 6U : 0);
   const size_t head_bytes = rn_context_head(left_ns, own + more, head) + own;
   uint8_t *at = head + head_bytes - own;
+  if (t->ticket != 0) {
+    at = mempcpy(at, (uint8_t[]){ RN_FIELD_TICKET, 4 }, 2);
+    rn_wire_put_u32(at, t->ticket);
+    at += 4;
+  }
   if (traits != 0)
     at = mempcpy(at, (uint8_t[]){ RN_FIELD_TRAITS, 1, traits }, 3);
   *at++ = RN_FIELD_CALLER_KEY;

@@ -69,6 +69,7 @@ struct fwd_try {
   uint64_t sent;   /* offset of the next byte to write to it */
   uint32_t worker; /* the owner's number for it */
   uint32_t count;  /* rn_dispatch_choice.count */
+  uint32_t ticket; /* rn_dispatch_choice.ticket */
   struct rn_addr addr;
   uint16_t context_bytes; /* that its stream has before the request */
   uint8_t state;          /* enum try_state; written by try_set_state only */

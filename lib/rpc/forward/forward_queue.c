@@ -115,7 +115,7 @@ static void try_leaver(struct fwd_call *k) {
   k->leavers = LEAVERS_NEVER;
   f->stats.to_leavers++;
   rn_dispatch_leave(f->dispatch, &k->job);
-  start(k, &(struct rn_dispatch_choice){ .count = RN_PLACES_NONE }, true);
+  start(k, &(struct rn_dispatch_choice){ .count = RN_SLOTS_NONE }, true);
 }
 
 void queue_wait(struct fwd_call *k) {
@@ -212,7 +212,7 @@ enum rn_reason queue_judge(struct fwd_call *k) {
   /* Under max_per_worker, rpc.min_rate is up to us too: the worker does not know that calls
    * wait. */
   if (!(k->request == REQUEST_PARTIAL && others_wait) &&
-      !(t->count != RN_PLACES_NONE && rn_dispatch_is_wanted(d, t->count)))
+      !(t->count != RN_SLOTS_NONE && rn_dispatch_is_wanted(d, t->count)))
     return RN_REASON_NONE;
   /* The client hears of new credit only in steps, so it must have plenty. */
   const bool has_credit =
@@ -298,12 +298,12 @@ void rn_forward_drain(struct rn_forward *f) {
 /* ---- claims ---- */
 
 static int on_claim(void *ctx, struct rn_post *post, struct rn_dispatch_job *job,
-                    const struct rn_addr *worker, uint64_t age_ns) {
+                    const struct rn_addr *worker, int64_t age_ns) {
   struct rn_forward *f = ctx;
   uint8_t head[HEAD_BYTES];
   const struct rn_forward_question q = try_question(call_of(job), NULL, head);
   const struct rn_claim claim = { q.method, q.method_bytes, q.kind == RN_HANDLER_STREAMING,
-                                  age_ns };
+                                  post->ticket, age_ns };
   struct rn_quic_conn *c;
   int err = rn_pool_get(f->pool, worker, NULL, &c);
   if (err == RN_OK)

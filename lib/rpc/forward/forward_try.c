@@ -163,7 +163,7 @@ int try_begin(struct fwd_call *k, struct fwd_try *t, const struct fwd_first *fir
   while (k->tried_count < RN_FORWARD_TRIES_MAX) {
     const bool is_plain = k->place == PLACE_PLAIN && rn_dispatch_is_idle(f->dispatch) &&
                           k->route->cfg->max_per_worker == 0;
-    uint32_t count = RN_PLACES_NONE;
+    uint32_t count = RN_SLOTS_NONE;
     const int picked =
         is_plain && try_pick(k, first, NULL) == RN_OK ? RN_OK : pick_as_job(k, first, &count);
     if (picked == RN_ERR_AGAIN)
@@ -197,6 +197,7 @@ void try_start(struct fwd_call *k, const struct rn_dispatch_choice *c, bool to_l
   struct fwd_try *t = &k->tries[0];
   take_picked(k, t, c->count);
   t->to_leaver = to_leaver;
+  t->ticket = c->ticket;
   /* The place is reserved for the connection of the claim. */
   int err = c->post != NULL ? open_stream(t, rn_quic_stream_conn(c->post->claim)) : RN_ERR_AGAIN;
   if (err != RN_OK)
@@ -251,7 +252,7 @@ void try_end(struct fwd_try *t, enum rn_forward_outcome how) {
   t->call->may_have_run |= try_may_have_run(t);
   f->stats.broken += how == RN_FORWARD_BROKEN;
   f->stats.late += how == RN_FORWARD_LATE;
-  if (t->count != RN_PLACES_NONE)
+  if (t->count != RN_SLOTS_NONE)
     rn_dispatch_give(f->dispatch, t->count);
   f->ops->ended(f->ctx, t->worker, how, t->latency_ns);
 }

@@ -51,7 +51,7 @@ static void on_start(void *ctx, struct rn_dispatch_job *waits,
 /* The job leaves its line without a slot. */
 static void starve(struct rn_cluster_client *c, const struct rn_dispatch_job *waits) {
   c->streams_in_line -= job_of(waits)->ops->is_stream;
-  if (waits->is_pinned && waits->line_id != 0)
+  if (waits->is_pinned && waits->queue_id != 0)
     rn_place_starved(c, job_of(waits));
 }
 
@@ -71,10 +71,11 @@ static void on_refuse(void *ctx, struct rn_dispatch_job *waits, enum rn_verdict 
 }
 
 static int on_claim(void *ctx, struct rn_post *post, struct rn_dispatch_job *waits,
-                    const struct rn_addr *addr, uint64_t age_ns) {
+                    const struct rn_addr *addr, int64_t age_ns) {
   struct rn_cluster_client *c = ctx;
   const struct rn_job *job = job_of(waits);
-  const struct rn_claim claim = { job->method, strlen(job->method), job->ops->is_stream, age_ns };
+  const struct rn_claim claim = { job->method, strlen(job->method), job->ops->is_stream, 0,
+                                  age_ns };
   struct rn_worker *w = rn_workers_find(c, post->key);
   const struct rn_dialler *d = &w->peer.dialler;
   (void)addr;
@@ -100,7 +101,7 @@ static bool make_dispatcher(struct rn_cluster_client *c) {
   /* A part of `waiting` is reserved for other clients, and there are none. */
   const struct rn_dispatch_params params = { .limits = { .waiting = 4 * c->cl->options.calls,
                                                          .clients = 1,
-                                                         .lines = RN_LINES,
+                                                         .queues = RN_LINES,
                                                          .posts = RN_LINES_CLAIMS - RN_LINES },
                                              .grace_ns = &grace_ns,
                                              .wheel = rn_library_wheel(c->cl),

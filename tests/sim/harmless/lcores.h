@@ -6,7 +6,7 @@
 
 #include "config/config.h"
 
-#define LCORES_MOST 16u
+#define LCORES_MOST 64U
 
 struct lcores;
 

@@ -217,19 +217,19 @@ struct machine *machines_next(uint64_t until_ns) {
 
 static void forget_polls(void) {
   if (machine_running != NULL)
-    FD_ZERO(&machine_running->quiet_fds);
+    memset(machine_running->quiet_fds, 0, sizeof(machine_running->quiet_fds));
 }
 
 bool machine_is_readable(int fd) {
   struct pollfd p = { .fd = fd, .events = POLLIN };
-  must(fd < 0 || fd >= FD_SETSIZE, "a descriptor");
-  if (FD_ISSET(fd, &machine_running->quiet_fds))
+  must(fd < 0 || fd >= (int)MACHINE_FDS, "a descriptor");
+  if ((machine_running->quiet_fds[fd / 64] >> fd % 64 & 1) != 0)
     return false;
   if (ppoll(&p, 1, &(struct timespec){ 0 }, NULL) > 0) {
     forget_polls(); /* its owner runs next, and libuv has system calls of its own */
     return true;
   }
-  FD_SET(fd, &machine_running->quiet_fds);
+  machine_running->quiet_fds[fd / 64] |= UINT64_C(1) << fd % 64;
   return false;
 }
 

@@ -15,6 +15,7 @@
 #define MACHINE_PORT   8080 /* of nodes */
 #define MACHINE_BURST  32u
 #define MACHINE_TIMERS 512u /* a process that crashes in a loop takes one each time */
+#define MACHINE_FDS    4096U
 #define NEVER          UINT64_MAX
 
 struct machine {
@@ -22,9 +23,9 @@ struct machine {
   struct rn_addr addr;
   struct rn_quic_sink sink;
   struct net_link up, down;
-  struct rn_list leaving, coming; /* datagrams on these links */
-  uint64_t due_ns;                /* when its programs want to run next */
-  fd_set quiet_fds;               /* known to be not readable */
+  struct rn_list leaving, coming;       /* datagrams on these links */
+  uint64_t due_ns;                      /* when its programs want to run next */
+  uint64_t quiet_fds[MACHINE_FDS / 64]; /* known to be not readable, a bit for each */
   uint32_t timer_count;
   struct machine_timer {
     int fd, own_fd; /* the program's descriptor, and a copy that outlives it */

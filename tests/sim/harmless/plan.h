@@ -102,6 +102,16 @@ void plan_draw(struct plan *p, uint64_t seed, uint32_t seconds, uint32_t slack);
 /* reference.c: sets reference_ms of each burst, and the verdict that it has with time to spare. */
 void plan_judge(struct plan *p);
 
+/* Gives the first director and the first worker 64 lcores, which all get clients. */
+static inline void plan_widen(struct plan *p) {
+  for (struct plan_host *h = p->hosts; h < p->hosts + p->host_count; h++) {
+    if (h->role <= ROLE_WORKER && (h == p->hosts || h[-1].role != h->role)) {
+      h->lcores = 64;
+      h->spreads = true;
+    }
+  }
+}
+
 /* plan_text.c: prints a line for the plan, and for each host, caller, event and burst. */
 void plan_print(const struct plan *p);
 const char *plan_method(enum plan_kind kind, bool takes_slot);

@@ -9,6 +9,7 @@
 static struct dispatcher {
   struct rn_dispatch *dispatch;
   struct rn_bal *bal;
+  struct rn_timer turn;
   uint32_t director, connection;
 } dispatchers[DIRECTORS_MAX * LCORES_MAX];
 
@@ -16,15 +17,37 @@ static uint32_t count, sent[DIRECTORS_MAX][WORKERS_MAX];
 static uint64_t version, silence_ns;
 static void *sets[2];
 
+/* ---- sleep: an lcore hears its bell only if it is woken ---- */
+
+static void wake(struct dispatcher *d) {
+  if (!rn_timer_is_set(&d->turn))
+    after(0, &d->turn);
+}
+
+static void on_bell(void *first, uint32_t idx) {
+  world.outcome.director_wakes++;
+  wake((struct dispatcher *)first + idx);
+}
+
+static void on_turn(struct rn_timer *t) {
+  struct dispatcher *d = OWNER(t, dispatcher, turn);
+  if (rn_dispatch_is_due(d->dispatch))
+    rn_dispatch_feed(d->dispatch);
+  if (!rn_slots_sleep(&d->dispatch->slots))
+    wake(d);
+}
+
 /* ---- jobs ---- */
 
 static int on_pick(void *ctx, struct rn_dispatch_job *job, struct rn_dispatch_choice *choice) {
-  const struct dispatcher *d = ctx;
+  struct dispatcher *d = ctx;
   struct call *c = OWNER(job, call, job);
+  wake(d);
   const struct rn_bal_filter filter = { rn_dispatch_may, rn_dispatch_take, choice };
   const struct rn_bal_ask ask = { .now_ns = now(),
                                   .affinity = (c->client + 1) * UINT64_C(0x9e3779b97f4a7c15),
-                                  .filter = choice != NULL ? &filter : NULL };
+                                  .filter =
+                                      choice != NULL && !choice->allows_all ? &filter : NULL };
   return rn_bal_pick(d->bal, &ask, &c->ticket);
 }
 
@@ -37,6 +60,7 @@ static void on_start(void *ctx, struct rn_dispatch_job *job,
   c->count = choice->count;
   c->stream = stream_open(c, c->ticket.slot, d->connection);
   c->stream->call = c;
+  c->stream->entry.ticket = choice->ticket;
 }
 
 static void on_refuse(void *ctx, struct rn_dispatch_job *job, enum rn_verdict why) {
@@ -46,8 +70,9 @@ static void on_refuse(void *ctx, struct rn_dispatch_job *job, enum rn_verdict wh
 
 static void place(struct call *c, bool is_new) {
   struct dispatcher *d = c->at;
-  struct rn_dispatch_choice choice = { .count = RN_PLACES_NONE };
+  struct rn_dispatch_choice choice = { .count = RN_SLOTS_NONE };
   int err = RN_ERR_AGAIN;
+  wake(d);
   if (is_new && c->job.most == 0 && rn_dispatch_is_idle(d->dispatch))
     err = on_pick(d, &c->job, NULL);
   else if (c->unserved < 2)
@@ -79,7 +104,7 @@ void director_call(struct call *c) {
 static void end_try(struct call *c, enum answer answer) {
   sent[c->at->director][c->ticket.slot]--;
   rn_bal_done(c->at->bal, &c->ticket, answer == ANSWER_OK ? RN_BAL_GOOD : RN_BAL_CANCELLED, now());
-  if (c->count != RN_PLACES_NONE)
+  if (c->count != RN_SLOTS_NONE)
     rn_dispatch_give(c->at->dispatch, c->count);
   stream_leave(c->stream, silence_ns);
   c->stream = NULL;
@@ -95,8 +120,12 @@ void director_answer(struct stream *s) {
   const enum answer answer = s->answer;
   struct rn_dispatch *dispatch = s->from->dispatch;
   struct call *c = s->call;
+  wake(s->from);
   if (c == NULL && answer == ANSWER_OK) {
-    rn_dispatch_granted(dispatch, s->post, s->room);
+    s->answer = ANSWER_LOST;
+    if (s->ends_behind)
+      after(0, &s->returns);
+    rn_dispatch_granted(dispatch, s->post, s->room, s->by_ticket);
   } else if (c == NULL) {
     rn_dispatch_lost(dispatch, s->post, false);
   } else if (answer == ANSWER_OK || (answer == ANSWER_LOST && !c->is_idempotent)) {
@@ -113,14 +142,15 @@ void director_answer(struct stream *s) {
 /* ---- claims ---- */
 
 static int on_claim(void *ctx, struct rn_post *post, struct rn_dispatch_job *job,
-                    const struct rn_addr *worker, uint64_t age_ns) {
+                    const struct rn_addr *worker, int64_t age_ns) {
   const struct dispatcher *d = ctx;
   if (!worker_knows_claims(worker->port))
     return RN_ERR_PROTO;
   struct stream *s = stream_open(OWNER(job, call, job), worker->port, d->connection);
   s->post = post;
   s->entry.is_claim = true;
-  s->budget_ns = age_ns;
+  s->entry.ticket = post->ticket;
+  s->age_ns = age_ns;
   post->claim = s;
   return RN_OK;
 }
@@ -185,22 +215,30 @@ static void begin_director(uint32_t idx) {
   const uint32_t lcores = world.plan.director_lcores, workers = world.plan.workers;
   const struct rn_bal_config cfg = rn_bal_defaults(world.plan.strategy);
   void *loads = world_memory(rn_load_shared_bytes(lcores, workers));
-  void *places = world_memory(rn_places_shared_bytes(lcores, workers));
+  void *places = world_memory(rn_slots_shared_bytes(lcores, workers));
+  void *boards = world_memory(rn_boards_bytes(workers));
   for (uint32_t i = 0; i < lcores; i++, count++) {
     struct dispatcher *d = &dispatchers[count];
     struct rn_load *load;
     const struct rn_dispatch_params p = {
       .limits = { .waiting = world.plan.queue,
                   .clients = CLIENTS_MAX,
-                  .lines = 3 * (workers + 1),
+                  .queues = 3 * (workers + 1),
                   .posts = 6 * workers },
-      .places = { .shared = places, .lcores = lcores, .lcore_idx = i },
+      .slots = { .shared = places,
+                 .lcores = lcores,
+                 .lcore_idx = i,
+                 .wake = on_bell,
+                 .ctx = d - i },
+      .boards = { boards, workers },
+      .seed = rn_rng_next(&world.rng),
       .grace_ns = &grace_ns,
       .wheel = &world.wheel,
       .ops = &ops,
       .ctx = d,
     };
     *d = (struct dispatcher){ .director = idx, .connection = count };
+    rn_timer_init(&d->turn, on_turn);
     d->dispatch = rn_dispatch_init(world_memory(rn_dispatch_footprint(&p.limits)), &p);
     MUST(rn_load_init(world_memory(rn_load_footprint(workers)), loads, lcores, workers, i, &load) ==
          RN_OK);
@@ -225,8 +263,8 @@ void directors_check(bool is_over) {
     if (!is_over)
       continue;
     MUST(rn_dispatch_is_idle(d->dispatch) && rn_bal_in_flight(d->bal) == 0);
-    MUST(d->dispatch->places.wanted == RN_PLACES_NONE);
+    MUST(!rn_slots_listens(&d->dispatch->slots));
     for (uint32_t i = 0; i < world.plan.workers; i++)
-      MUST(rn_places_used(&d->dispatch->places, i) == 0);
+      MUST(rn_slots_used(&d->dispatch->slots, i) == 0);
   }
 }

@@ -42,7 +42,10 @@ struct stream {
   enum answer answer;
   uint32_t worker, method, room;
   uint64_t work_ns;
-  uint64_t budget_ns; /* a call: its time left, or 0; a claim: its age */
+  uint64_t budget_ns; /* a call: its time left, or 0 */
+  int64_t age_ns;     /* a claim */
+  bool by_ticket;     /* of its grant */
+  bool ends_behind;   /* the claim has ended while its grant was on its way */
   /* At the worker. */
   struct rn_list node;   /* in its streams */
   struct rn_list hidden; /* in its application's own queue */

@@ -7,7 +7,7 @@
 
 struct lcore {
   struct rn_admission admission;
-  struct rn_desk desks[2];
+  struct rn_wait_method methods[2];
   struct rn_timer turn;
 };
 
@@ -30,13 +30,16 @@ static void wake(struct lcore *l) {
     after(0, &l->turn);
 }
 
-static void on_bell(void *worker, uint32_t idx) { wake(&((struct worker *)worker)->lcores[idx]); }
+static void on_bell(void *worker, uint32_t idx) {
+  world.outcome.worker_wakes++;
+  wake(&((struct worker *)worker)->lcores[idx]);
+}
 
 static void on_turn(struct rn_timer *t) {
   struct lcore *l = OWNER(t, lcore, turn);
   if (rn_admission_is_due(&l->admission))
     (void)rn_admission_feed(&l->admission);
-  if (!rn_places_sleep(&l->admission.places))
+  if (!rn_slots_sleep(&l->admission.slots))
     wake(l);
 }
 
@@ -101,6 +104,7 @@ static void on_grant(void *ctx, struct rn_entry *e) {
   struct stream *s = OWNER(e, stream, entry);
   (void)ctx;
   s->room = e->room;
+  s->by_ticket = e->is_open_to_ticket;
   if (s->room > 0)
     stream_answer(s, ANSWER_OK);
 }
@@ -114,7 +118,7 @@ static uint64_t rtt_ns(void *ctx, const struct rn_entry *e) {
   return (void)ctx, (void)e, world.plan.rtt_ns;
 }
 
-static bool keeps_up(void *ctx, uint32_t runner) { return (void)ctx, (void)runner, true; }
+static bool keeps_up(void *ctx, uint32_t thread) { return (void)ctx, (void)thread, true; }
 
 void worker_arrives(struct rn_timer *t) {
   struct stream *s = OWNER(t, stream, arrives);
@@ -126,10 +130,10 @@ void worker_arrives(struct rn_timer *t) {
     return;
   }
   rn_list_push_back(&w->streams, &s->node);
-  e->desk = &l->desks[s->method];
+  e->method = &l->methods[s->method];
   enum rn_verdict verdict = RN_PLACED;
   if (e->is_claim) {
-    verdict = rn_admission_claim(&l->admission, e, s->budget_ns);
+    verdict = rn_admission_claim(&l->admission, e, s->age_ns);
   } else if (w->service != SERVICE_PLAIN) {
     e->no_queue = s->from != NULL;
     e->w.since_ns = now();
@@ -190,23 +194,24 @@ void worker_trouble(uint32_t idx, enum trouble trouble, uint64_t lasts_ns) {
   }
 }
 
-static void begin_lcore(struct worker *w, uint32_t idx, void *shared) {
+static void begin_lcore(struct worker *w, uint32_t idx, void *shared, void *tickets) {
   static const struct rn_admission_ops ops = {
     .start = on_start, .grant = on_grant, .end = on_end, .rtt_ns = rtt_ns, .keeps_up = keeps_up
   };
   const struct plan *plan = &world.plan;
   const bool has_group = w->service == SERVICE_GROUP || w->service == SERVICE_BOTH;
-  const struct rn_runner runner = { .open_most = OPEN_CALLS,
+  const struct rn_thread thread = { .open_most = OPEN_CALLS,
                                     .easy = OPEN_CALLS,
-                                    .places = w->service == SERVICE_THREADS ||
-                                              w->service == SERVICE_BOTH };
+                                    .slots = w->service == SERVICE_THREADS ||
+                                             w->service == SERVICE_BOTH };
   struct lcore *l = &w->lcores[idx];
   struct rn_admission_params p = {
-    .places = { .shared = shared,
-                .lcores = plan->worker_lcores,
-                .lcore_idx = idx,
-                .wake = on_bell,
-                .ctx = w },
+    .slots = { .shared = shared,
+               .lcores = plan->worker_lcores,
+               .lcore_idx = idx,
+               .wake = on_bell,
+               .ctx = w },
+    .tickets = tickets,
     .wheel = &world.wheel,
     .ops = &ops,
     .ctx = w,
@@ -219,12 +224,12 @@ static void begin_lcore(struct worker *w, uint32_t idx, void *shared) {
   l->admission.is_adaptive = true;
   rn_timer_init(&l->turn, on_turn);
   for (uint32_t i = 0; i < w->threads; i++)
-    rn_admission_runner(&l->admission, i, runner);
-  for (struct rn_desk *d = l->desks; d < l->desks + 2; d++) {
-    rn_desk_init(d, &l->admission);
-    d->method = (uint32_t)(d - l->desks);
+    rn_admission_thread(&l->admission, i, thread);
+  for (struct rn_wait_method *d = l->methods; d < l->methods + 2; d++) {
+    rn_wait_method_init(d, &l->admission);
+    d->name_hash = (uint32_t)(d - l->methods);
     for (uint32_t i = 0; i < w->threads; i++)
-      rn_desk_serve(d, i, has_group ? GROUP : 0, plan->places);
+      rn_wait_method_serve(d, i, has_group ? GROUP : 0, plan->places);
   }
 }
 
@@ -235,7 +240,8 @@ void workers_begin(void) {
                                             [SERVICE_BOTH] = p->places + 1,
                                             [SERVICE_UNDECLARED] = 1 };
   for (struct worker *w = workers; w < workers + p->workers; w++) {
-    void *shared = world_memory(rn_places_shared_bytes(p->worker_lcores, RN_RUNNERS + GROUP + 1));
+    void *shared = world_memory(rn_slots_shared_bytes(p->worker_lcores, RN_THREADS + GROUP + 1));
+    void *tickets = world_memory(RN_TICKETS * sizeof(uint64_t));
     *w = (struct worker){ .lcores = world_memory(p->worker_lcores * sizeof(struct lcore)),
                           .is_member = true };
     w->service = p->service == SERVICE_MIXED ? (enum service)below(SERVICE_MIXED) : p->service;
@@ -244,7 +250,7 @@ void workers_begin(void) {
     rn_list_init(&w->hidden);
     rn_timer_init(&w->recovers, on_recovered);
     for (uint32_t i = 0; i < p->worker_lcores; i++)
-      begin_lcore(w, i, shared);
+      begin_lcore(w, i, shared, tickets);
     set_serving(w, true, true);
   }
 }
@@ -263,10 +269,10 @@ uint64_t workers_idle_ns(void) {
 
 static void check_empty(const struct lcore *l) {
   const struct rn_admission *a = &l->admission;
-  MUST(a->p.waiting->used == 0 && a->places.wanted == RN_PLACES_NONE);
-  for (uint32_t i = 0; i <= RN_RUNNERS + GROUP; i++)
-    MUST(rn_places_used(&a->places, i) == 0 && a->runners[i % RN_RUNNERS].open == 0);
-  for (const struct rn_desk *d = l->desks; d < l->desks + 2; d++)
+  MUST(a->p.waiting->used == 0 && !rn_slots_listens(&a->slots));
+  for (uint32_t i = 0; i <= RN_THREADS + GROUP; i++)
+    MUST(rn_slots_used(&a->slots, i) == 0 && a->threads[i % RN_THREADS].open == 0);
+  for (const struct rn_wait_method *d = l->methods; d < l->methods + 2; d++)
     MUST(d->running == 0 && d->promised == 0 && d->claims == 0);
 }
 

@@ -6,20 +6,22 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
-#define START_NS  (100 * SECOND)
-#define STUCK_NS  (120 * SECOND) /* without an end of any call */
-#define WATCH_NS  (100 * MS)
-#define MODEST    (CLIENTS_MAX - 1)
-#define NEIGHBOUR (CLIENTS_MAX - 2)
-#define WAITS_MAX (1u << 17)
+#define START_NS     (100 * SECOND)
+#define STUCK_NS     (120 * SECOND) /* without an end of any call */
+#define WATCH_NS     (100 * MS)
+#define MODEST       (CLIENTS_MAX - 1)
+#define NEIGHBOUR    (CLIENTS_MAX - 2)
+#define MEMORY_BYTES (UINT64_C(4) << 30)
+#define WAITS_MAX    (1u << 17)
 
 struct world world;
 
 static struct {
   struct rn_rng arrivals; /* apart from world.rng, so that the policy does not change them */
   struct rn_timer arrival, next_phase, trouble, modest, watch;
-  uint32_t phase, troubles;
+  uint32_t phase, troubles, modest_calls;
   uint64_t arrival_ns, all_ns, ended_ns;
   uint64_t ideal_free_ns[WORKERS_MAX * PLACES_MAX];
   size_t memory_bytes;
@@ -36,12 +38,25 @@ void world_fail(const char *rule) {
   exit(1);
 }
 
+static uint8_t *memory;
+
+/* A large run touches little of its memory, so the kernel clears that. */
+static void renew_memory(void) {
+  if (memory != NULL && run.memory_bytes <= MEMORY_BYTES / 256) {
+    memset(memory, 0, run.memory_bytes);
+    return;
+  }
+  MUST(memory == NULL || munmap(memory, MEMORY_BYTES) == 0);
+  memory = mmap(NULL, MEMORY_BYTES, PROT_READ | PROT_WRITE,
+                MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+  MUST(memory != MAP_FAILED);
+}
+
 void *world_memory(size_t bytes) {
-  static _Alignas(64) uint8_t memory[64u << 20];
   void *p = memory + run.memory_bytes;
   run.memory_bytes += (bytes + 63) / 64 * 64;
-  MUST(run.memory_bytes <= sizeof(memory));
-  return memset(p, 0, bytes);
+  MUST(run.memory_bytes <= MEMORY_BYTES);
+  return p;
 }
 
 void after(uint64_t ns, struct rn_timer *t) { rn_wheel_set(&world.wheel, t, now() + ns); }
@@ -91,8 +106,10 @@ struct stream *stream_open(const struct call *c, uint32_t worker, uint32_t conne
 }
 
 void stream_answer(struct stream *s, enum answer answer) {
-  if (rn_timer_is_set(&s->returns)) /* a grant comes before the end of its claim */
+  if (rn_timer_is_set(&s->returns)) { /* a grant comes before the end of its claim */
+    s->ends_behind = true;
     return;
+  }
   s->answer = answer;
   after(way_ns(), &s->returns);
 }
@@ -145,8 +162,10 @@ static void join_ideal_queue(uint64_t work_ns) {
 
 void call_placed(const struct call *c) {
   const uint32_t others = world.placed++ - c->placed_before;
-  if (c->client == MODEST && world.plan.service < SERVICE_UNDECLARED &&
-      others > world.outcome.overtaken)
+  if (c->client != MODEST || world.plan.service >= SERVICE_UNDECLARED)
+    return;
+  world.outcome.mean_overtaken += (others - world.outcome.mean_overtaken) / ++run.modest_calls;
+  if (others > world.outcome.overtaken)
     world.outcome.overtaken = others;
 }
 
@@ -336,6 +355,7 @@ static void on_watch(struct rn_timer *t) {
 }
 
 static void begin(const struct plan *p) {
+  renew_memory();
   memset(&run, 0, sizeof(run));
   world = (struct world){ .plan = *p };
   real.count = ideal.count = 0;

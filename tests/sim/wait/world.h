@@ -15,9 +15,9 @@
 #define MS     UINT64_C(1000000)
 #define SECOND UINT64_C(1000000000)
 
-#define WORKERS_MAX   24u
+#define WORKERS_MAX   512u
 #define DIRECTORS_MAX 4u
-#define LCORES_MAX    4u
+#define LCORES_MAX    64u
 #define PLACES_MAX    64u
 #define CLIENTS_MAX   1024u
 #define PHASES        4u
@@ -84,8 +84,10 @@ struct outcome {
   uint64_t p99_ns, ideal_p99_ns; /* of waiting; ideal: one queue without a network */
   uint64_t took_ns;              /* until the last answer */
   uint32_t overtaken; /* most calls that got a place while one of the modest client waited */
-  uint64_t idle_ns;   /* longest time in which a worker had no job while calls waited for any */
+  double mean_overtaken;
+  uint64_t idle_ns; /* longest time in which a worker had no job while calls waited for any */
   uint64_t streams;
+  uint64_t worker_wakes, director_wakes; /* of one lcore by another lcore */
 };
 
 struct outcome world_run(const struct plan *p);

@@ -63,8 +63,8 @@ static void failures_are_remembered_with_their_reason(void **state) {
   expect_failed(rpcnet_app_open(path, NULL), "a socket's path has 1 to 107 bytes");
   struct rpcnet_app_options o = { .threads = 2 };
   expect_failed(rpcnet_app_open(node_path(n), &o), "options: begin with RPCNET_SIZE");
-  o = (struct rpcnet_app_options){ RPCNET_SIZE(o), .threads = 65 };
-  expect_failed(rpcnet_app_open(node_path(n), &o), "threads is 1 to 64");
+  o = (struct rpcnet_app_options){ RPCNET_SIZE(o), .threads = 257 };
+  expect_failed(rpcnet_app_open(node_path(n), &o), "threads is 1 to 256");
   node_refuse(n, "user nobody may not serve anything");
   expect_failed(rpcnet_app_open(node_path(n), NULL),
                 "the node refuses this application: user nobody may not");

@@ -243,7 +243,7 @@ static void sends_long(struct rpcnet_call *c) {
 TEST_WITH(long_answers_wait_for_their_grants, begin_case, teardown) {
   const struct rpcnet_stream_events events = { RPCNET_SIZE(events), .open = sends_long };
   (void)state;
-  node_annex(fix->node)->unasked_bytes[0] = LONG_BYTES - 1;
+  node_annex(fix->node)->first.unasked_bytes[0] = LONG_BYTES - 1;
   rpcnet_app_unary(fix->app, "long", answers_long);
   rpcnet_app_stream(fix->app, "items", &events);
   rpcnet_app_unary(fix->app, "echo", rpcnet_call_reply);
@@ -269,7 +269,7 @@ TEST_WITH(long_answers_wait_for_their_grants, begin_case, teardown) {
 TEST_WITH(an_item_goes_only_as_far_as_its_parts_are_granted, begin_case, teardown) {
   const struct rpcnet_stream_events events = { RPCNET_SIZE(events), .open = sends_long };
   const struct rn_attach_head part = { .call = 1, .value = LONG_BYTES / 2 - 1 };
-  node_annex(fix->node)->unasked_bytes[0] = LONG_BYTES - 1;
+  node_annex(fix->node)->first.unasked_bytes[0] = LONG_BYTES - 1;
   rpcnet_app_stream(fix->app, "items", &events);
   send_call(RN_DOWN_OPEN_WITH, 1, "items", 0);
   expect(RN_UP_OFFER, 1);
@@ -293,7 +293,7 @@ static void sees_answer_under_way(struct rpcnet_call *c, const void *params, siz
 }
 
 TEST_WITH(a_granted_answer_goes_before_the_next_job, begin_case, teardown) {
-  node_annex(fix->node)->unasked_bytes[0] = LONG_BYTES - 1;
+  node_annex(fix->node)->first.unasked_bytes[0] = LONG_BYTES - 1;
   rpcnet_app_unary(fix->app, "long", answers_long);
   rpcnet_app_unary(fix->app, "next", sees_answer_under_way);
   send_call(RN_DOWN_CALL_WITH, 1, "long", 0);
@@ -312,7 +312,7 @@ static void blocks_and_sends_long(struct rpcnet_call *c) {
 TEST_WITH(a_granted_part_goes_before_the_next_job_and_only_once, begin_case, teardown) {
   const struct rpcnet_stream_events events = { RPCNET_SIZE(events), .open = blocks_and_sends_long };
   const struct rn_attach_head part = { .call = 1, .value = 1000 };
-  node_annex(fix->node)->unasked_bytes[0] = LONG_BYTES - 1;
+  node_annex(fix->node)->first.unasked_bytes[0] = LONG_BYTES - 1;
   rpcnet_app_stream(fix->app, "items", &events);
   rpcnet_app_unary(fix->app, "next", sees_answer_under_way);
   send_call(RN_DOWN_OPEN_WITH, 1, "items", 0);

@@ -37,7 +37,8 @@ static char why[256];
 static int setup(void **state) {
   const struct rn_net_if nif = frames_port(false);
   (void)state;
-  assert_int_equal(rn_bpf_load(8080, 5, &bpf, why, sizeof(why)), RN_OK);
+  assert_int_equal(rn_bpf_load(8080, 5, (struct rn_port_range){ 0 }, &bpf, why, sizeof(why)),
+                   RN_OK);
   assert_int_equal(rn_sys_map(bpf.page_fd, sizeof(*page), (void **)&page), RN_OK);
   assert_int_equal(rn_sys_map(bpf.blocks_fd, sizeof(*table), (void **)&table), RN_OK);
   for (; page->addr_count < nif.addr_count; page->addr_count++) {
@@ -194,7 +195,9 @@ static void the_socket_filter_drops_joined_sctp(void **state) {
   LIBBPF_OPTS(bpf_test_run_opts, opts, .data_in = arp, .data_size_in = sizeof(arp), .ctx_in = &skb,
               .ctx_size_in = sizeof(skb));
   (void)state;
-  assert_int_equal(rn_bpf_load_for_socket(1, 1, false, &b, why, sizeof(why)), RN_OK);
+  assert_int_equal(
+      rn_bpf_load_for_socket(1, 1, (struct rn_port_range){ 0 }, false, &b, why, sizeof(why)),
+      RN_OK);
   for (; skb.gso_size <= 0xffff; skb.gso_size += 0xffff) {
     assert_int_equal(bpf_prog_test_run_opts(b.filter_fd, &opts), 0);
     assert_int_equal(opts.retval > 0, skb.gso_size == 0);
@@ -234,7 +237,7 @@ static void another_program_is_named(void **state) {
   char id[32];
   (void)state;
   assert_int_equal(rn_bpf_attach(&bpf, "rnt0", ANY, why, sizeof(why)), RN_OK);
-  assert_int_equal(rn_bpf_load(1, 1, &other, why, sizeof(why)), RN_OK);
+  assert_int_equal(rn_bpf_load(1, 1, (struct rn_port_range){ 0 }, &other, why, sizeof(why)), RN_OK);
   assert_int_equal(rn_bpf_attach(&other, "rnt0", ANY, why, sizeof(why)), RN_ERR_EXIST);
   snprintf(id, sizeof(id), "id %u)", program_on("rnt0"));
   assert_non_null(strstr(why, id));
@@ -253,7 +256,8 @@ static void names_the_capability_when_not_allowed(void **state) {
   pid_t pid = fork();
   if (pid == 0)
     _exit(setresuid(65534, 65534, 65534) != 0 ||
-          rn_bpf_load(1, 1, &bpf, why, sizeof(why)) != RN_ERR_REFUSED ||
+          rn_bpf_load(1, 1, (struct rn_port_range){ 0 }, &bpf, why, sizeof(why)) !=
+              RN_ERR_REFUSED ||
           strstr(why, "CAP_BPF") == NULL);
   int status = -1;
   assert_int_equal(waitpid(pid, &status, 0), pid);
@@ -268,7 +272,7 @@ int main(void) {
     fprintf(stderr, "skipped: network namespaces need CAP_SYS_ADMIN\n");
     return SKIPPED;
   }
-  if (rn_bpf_load(1, 1, &bpf, why, sizeof(why)) == RN_ERR_REFUSED) {
+  if (rn_bpf_load(1, 1, (struct rn_port_range){ 0 }, &bpf, why, sizeof(why)) == RN_ERR_REFUSED) {
     fprintf(stderr, "skipped: BPF may not be loaded here\n");
     return SKIPPED;
   }

@@ -223,9 +223,10 @@ static void upload_ends(struct rn_call *c) {
     rn_call_end(c);
 }
 
-static void claim(struct rn_call *c, const struct rn_handler *h, uint64_t age_ns, bool trusted) {
+static void claim(struct rn_call *c, const struct rn_handler *h, const struct rn_claim *what,
+                  bool trusted) {
   struct server *s = server_of(c);
-  (void)h, (void)age_ns, (void)trusted;
+  (void)h, (void)what, (void)trusted;
   if (s->claim_count == CLAIMS)
     abort();
   s->claims[s->claim_count++] = c;

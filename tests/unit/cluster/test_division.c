@@ -82,12 +82,7 @@ static void call(const struct rn_worker_set *snapshot, uint16_t lcores) {
     struct rn_bal_config cfg = rn_bal_defaults(&rn_bal_least_connections);
     const struct rn_bal_ask ask = { 0 };
     struct some s;
-    cfg.part = i;
-    cfg.parts = lcores;
-    some_on(&s,
-            memset(some_mem(rn_load_shared_bytes(1, SOME_SLOTS)), 0,
-                   rn_load_shared_bytes(1, SOME_SLOTS)),
-            1, 0, &cfg, i);
+    some_on(&s, some_sums(1, SOME_SLOTS), 1, 0, &cfg, i);
     assert_int_equal(rn_bal_adopt(s.b, snapshot), RN_OK);
     for (uint32_t n = 0; n < 24000u / lcores; n++) {
       struct rn_bal_ticket t;
@@ -185,46 +180,4 @@ TEST(for_a_hash_key_all_directors_have_the_same_workers) {
   const struct cluster c = { .workers = 1500, .directors = 3, .same_everywhere = true };
   divide(&c, 0);
   assert_int_equal(with_copies(&c, 3), 1024);
-}
-
-/* Marks the workers that one lcore calls, and returns how many they are. */
-static uint32_t called_by(struct rn_bal_config cfg, uint32_t workers) {
-  struct some s;
-  uint32_t count = 0;
-  bool called[RN_BAL_WORKERS_MAX] = { false };
-  some_start(&s, &cfg, workers, 1);
-  for (uint64_t n = 0; n < 20 * (uint64_t)workers; n++) {
-    const struct rn_bal_ask ask = { .affinity = n * UINT64_C(0x9e3779b97f4a7c15) };
-    called[some_call(&s, &ask, RN_BAL_GOOD)] = true;
-  }
-  for (uint32_t i = 0; i < workers; i++) {
-    const uint32_t idx = rn_worker_set_find(s.snapshot, some_key(i));
-    assert_true(rn_bal_in_part(s.b, idx, 0) == called[i] || cfg.strategy->uses_affinity);
-    calls[i] += called[i];
-    count += called[i];
-  }
-  assert_int_equal(rn_bal_check(s.b), RN_OK);
-  some_stop(&s);
-  return count;
-}
-
-TEST(each_worker_has_the_same_number_of_lcores) {
-  /* Workers, lcores, and the lcores of each worker. */
-  static const uint16_t rows[][3] = {
-    { 255, 8, 8 }, { 256, 8, 1 }, { 1000, 7, 1 }, { 300, 12, 2 }, { 256, 32, 4 }
-  };
-  for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-    struct rn_bal_config cfg = rn_bal_defaults(&rn_bal_round_robin);
-    memset(calls, 0, sizeof(calls));
-    for (cfg.parts = rows[i][1]; cfg.part < cfg.parts; cfg.part++)
-      assert_true(called_by(cfg, rows[i][0]) >= RN_BAL_PART_LEAST);
-    for (uint32_t k = 0; k < rows[i][0]; k++)
-      assert_int_equal(calls[k], rows[i][2]);
-  }
-}
-
-TEST(lcores_do_not_divide_the_ring_of_hash_keys) {
-  struct rn_bal_config cfg = rn_bal_defaults(&rn_bal_consistent_hash);
-  cfg.parts = 8;
-  assert_true(called_by(cfg, 256) > 250);
 }

@@ -85,7 +85,7 @@ static inline struct rn_attach_map mapped(enum rn_attach_map_type type) {
     assert_int_equal(fd_count, 2 + FAKE_LCORES);
     assert_int_equal(rn_sys_memfd_check(fds[0], &bytes), RN_OK);
     assert_int_equal(bytes,
-                     rn_attach_bytes(&m.size) + (m.version >= 3 ? sizeof(struct rn_annex) : 0));
+                     rn_attach_bytes(&m.size) + (m.version >= 3 ? rn_annex_bytes(FAKE_LCORES) : 0));
   }
   for (size_t i = 0; i < fd_count; i++)
     close(fds[i]);

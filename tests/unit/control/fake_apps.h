@@ -58,7 +58,8 @@ static inline void fake_apps_init(struct fake_apps *t) {
   int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   /* The kernel chooses a free name in the abstract namespace. */
   RN_ASSERT(fd >= 0 && bind(fd, (struct sockaddr *)&t->addr, sizeof(t->addr.sun_family)) == 0 &&
-            getsockname(fd, (struct sockaddr *)&t->addr, &t->addr_len) == 0 && listen(fd, 64) == 0);
+            getsockname(fd, (struct sockaddr *)&t->addr, &t->addr_len) == 0 &&
+            listen(fd, RN_ATTACH_APPS_MAX) == 0);
   RN_ASSERT(uv_loop_init(&t->loop) == 0);
   fake_apps_serve(t);
   RN_ASSERT(rn_apps_new(&t->loop, fd, &t->f.node, t->users) == RN_OK);

@@ -227,7 +227,7 @@ static void wrong_types_say_what_was_found(void **state) {
   config_one_error("lcores: {cores: [~]}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_TYPE, 1, 18,
                    "lcores.cores[0]", "found nothing");
   config_one_error("lcores: {cores: 3}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_TYPE, 1, 17,
-                   "lcores.cores", "found \"3\"; allowed: a list of at most 32");
+                   "lcores.cores", "found \"3\"; allowed: a list of at most 64");
   config_one_error("lcores: {cores: [0, [1]]}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_TYPE, 1, 21,
                    "lcores.cores[1]", "found a list; allowed: a whole number");
   config_one_error("rpc: {methods: [echo]}\n" CONFIG_PORT CONFIG_TLS, RN_CONFIG_TYPE, 1, 17,

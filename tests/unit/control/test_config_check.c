@@ -304,6 +304,9 @@ static void a_director_dials_from_ports_of_each_lcore(void **state) {
       32 },
     { "port: {interface: e}\ncluster: {enabled: true}\ndirector: {enabled: true}\n"
       "lcores: {count: 32}",
+      1024 },
+    { "port: {interface: e, driver: af_xdp}\ncluster: {enabled: true}\ndirector: {enabled: true}\n"
+      "lcores: {count: 32}",
       64 },
     { "port: {interface: e, listen_port: 65530}\ncluster: {enabled: true}\n"
       "director: {enabled: true}",

@@ -69,8 +69,9 @@ static void reopen(void) {
 static bool reopen_with_bpf(void) {
   struct rn_bpf bpf;
   char why[256];
-  const int err = rn_bpf_load_for_socket(40000, 1, profile.mode == RN_CONFIG_MODE_OWNED, &bpf, why,
-                                         sizeof(why));
+  const int err =
+      rn_bpf_load_for_socket(40000, 1, (struct rn_port_range){ 0 },
+                             profile.mode == RN_CONFIG_MODE_OWNED, &bpf, why, sizeof(why));
   if (err == RN_ERR_REFUSED)
     return false;
   assert_int_equal(err, RN_OK);

@@ -295,7 +295,9 @@ static void attachments_that_a_new_control_process_knows_go_on(void **state) {
   struct rn_attach_map answer;
   attach_app(0);
   attach_app(1);
-  const struct rn_msg hello = { .type = RN_MSG_CTL_HELLO, .ctl_hello.apps = 1u << 1 };
+  static const uint64_t known[RN_BITSET_WORDS] = { 1U << 1 };
+  struct rn_msg hello = { .type = RN_MSG_CTL_HELLO, .tail_bytes = sizeof(known) };
+  memcpy(hello.tail, known, sizeof(known));
   assert_int_equal(tell(&hello), RN_OK);
   assert_int_equal(maps->places[0].users, 0);
   assert_int_not_equal(maps->places[1].users, 0);

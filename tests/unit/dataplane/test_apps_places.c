@@ -68,9 +68,13 @@ static struct heard *fresh(void) {
   return &all[count++];
 }
 
+static uint32_t ticket; /* of the next calls and claims; 0: none */
+
 static struct heard *job(struct rn_quic_conn *conn, const char *method, size_t len) {
   static uint8_t params[1u << 20];
-  const struct rn_context x = { .has = conn == dispatcher ? RN_HAS(NO_QUEUE) : 0 };
+  const struct rn_context x = { .has = (conn == dispatcher ? RN_HAS(NO_QUEUE) : 0) |
+                                       (ticket != 0 ? RN_HAS(TICKET) : 0),
+                                .ticket = ticket };
   const struct rn_quic_loan loan = { .data = params, .len = len };
   struct heard *h = fresh();
   assert_int_equal(
@@ -83,8 +87,8 @@ static struct heard *job(struct rn_quic_conn *conn, const char *method, size_t l
 static struct heard *claim(const char *method, uint64_t age_ms) {
   static const struct rn_rpc_stream_events events = { .item = hear_grant, .done = hear_end };
   uint8_t field[RN_CLAIM_FIELD_BYTES];
-  const struct rn_context x =
-      rn_claim_context(&(struct rn_claim){ method, strlen(method), false, age_ms * MS }, field);
+  const struct rn_claim asked = { method, strlen(method), false, ticket, (int64_t)(age_ms * MS) };
+  const struct rn_context x = rn_claim_context(&asked, field);
   struct heard *h = fresh();
   assert_int_equal(rn_rpc_client_stream_with(w->rpc_client, dispatcher, RN_CLAIM_METHOD, &x, 0,
                                              &events, h, &h->call),
@@ -125,6 +129,32 @@ TEST_WITH(an_older_claim_comes_first_and_keeps_its_place, begin_with_one_place, 
   assert_true(h->done == 1 && h->code == RPCNET_CODE_OK && waits->done == 0);
   finish();
   assert_int_equal(waits->done, 1);
+}
+
+TEST_WITH(a_grant_goes_to_the_call_with_its_ticket_on_any_connection, begin_with_one_place, stop) {
+  ticket = 7;
+  const struct heard *c = claim("app.echo", 0);
+  assert_int_equal(c->granted, RN_CLAIM_BY_TICKET | 1);
+  ticket = 7 + RN_TICKETS;
+  const struct heard *stranger = job(other, "app.echo", 5);
+  assert_true(c->done == 0 && app->count == 0);
+  ticket = 7;
+  const struct heard *holder = job(other, "app.echo", 5);
+  ticket = 0;
+  assert_true(c->done == 1 && c->code == RPCNET_CODE_OK);
+  finish();
+  assert_true(holder->done == 1 && stranger->done == 0);
+  finish();
+}
+
+TEST_WITH(a_connection_gets_four_tickets_at_a_time, begin_with_one_place, stop) {
+  const struct heard *unused = claim("app.echo", 0);
+  turns(RN_GRANT_NS / MS);
+  assert_int_equal(unused->done, 1); /* so the next grants reserve nothing */
+  for (ticket = 1; ticket <= 5; ticket++)
+    assert_int_equal(claim("app.echo", 0)->granted, ticket <= 4 ? RN_CLAIM_BY_TICKET | 1 : 1);
+  ticket = 0;
+  turns(RN_GRANT_NS / MS);
 }
 
 TEST_WITH(a_claim_hears_that_others_get_places_and_is_still_granted, begin_with_one_place, stop) {
@@ -364,7 +394,7 @@ TEST_WITH(a_handler_is_abandoned_ten_seconds_after_its_caller, begin_with_one_pl
 TEST_WITH(the_place_of_a_dead_application_is_free_only_for_the_next, begin_with_one_place, stop) {
   job(other, "app.echo", 5);
   close_app(0);
-  assert_int_equal(rn_places_used(&module->admission.places, 0), 1);
+  assert_int_equal(rn_slots_used(&module->admission.slots, 0), 1);
   attach_app(0);
   const struct heard *h = job(dispatcher, "app.echo", 5);
   assert_true(h->done == 1 && h->code == RPCNET_CODE_OK);
@@ -380,7 +410,7 @@ TEST_WITH(a_learnt_limit_ends_if_the_calls_under_it_do_not, begin_with_one_place
   assert_int_equal(rn_rpc_server_configure(w->rpc_server, &patient), RN_OK);
   job(other, "app.echo", 5);
   struct app_call *first = RN_LIST_ENTRY(module->apps[0].calls.next, struct app_call, node);
-  first->method->desk.limit = (struct rn_limit){ .most = RN_LIMIT_ONE, .budget_ns = 100 * MS };
+  first->method->wait.limit = (struct rn_limit){ .most = RN_LIMIT_ONE, .budget_ns = 100 * MS };
   const struct heard *c = claim("app.echo", 0);
   turns(1500);
   assert_int_equal(c->granted, 0);
@@ -420,7 +450,7 @@ static struct rn_annex *attach_counting(void) {
   app = attach_app(0);
   next_version = 1;
   app->is_deaf = true;
-  rn_annex_count_calls(module->apps[0].annex);
+  rn_annex_count_calls(module->apps[0].annex, 1);
   return module->apps[0].annex;
 }
 
@@ -461,7 +491,7 @@ TEST_WITH(a_count_that_makes_no_sense_says_that_all_calls_may_have_run, begin_wi
   static const uint64_t counts[] = { 0, 3, UINT64_MAX };
   (void)state;
   for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
-    attach_counting()->taken[0] = counts[i];
+    attach_counting()->first.taken[0] = counts[i];
     const struct heard *h = job(dispatcher, "app.echo", 5);
     close_app(0);
     assert_true(h->code == RPCNET_CODE_UNAVAILABLE && h->flags == 0);

@@ -56,7 +56,7 @@ TEST_WITH(offers_are_granted_in_order_and_hold_up_nothing, begin, stop) {
   say(f, RN_UP_REPLY, next(f, RN_DOWN_CALL_WITH), 5, 5);
   next(f, 0);
   assert_int_equal(outcomes[3].len, 5);
-  assert_int_equal(module->apps[0].annex->unasked_bytes[0], APPS_SHORT_BYTES);
+  assert_int_equal(module->apps[0].annex->first.unasked_bytes[0], APPS_SHORT_BYTES);
   say(f, RN_UP_ERROR, first, 0, 0);
   assert_int_equal(next(f, RN_DOWN_GRANT), second);
   say(f, RN_UP_ERROR, second, 0, 0);

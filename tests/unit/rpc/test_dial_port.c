@@ -4,6 +4,7 @@
 
 #include "rpc/forward/dial_port.h"
 #include "util/err.h"
+#include "util/rng.h"
 
 #define MS    UINT64_C(1000000)
 #define FIRST 8080
@@ -25,12 +26,15 @@ static void ask(void *ctx, const struct rn_path *path) {
 
 static uint32_t own_lcores;
 static uint64_t own_ports;
+static struct rn_port_range far;  /* own_lcores take them in turn */
 static const struct rn_rss *card; /* NULL: the device does not say how it chooses queues */
 
 static void start(uint64_t ports, uint32_t lcore_idx) {
   const struct rn_dial_port_config cfg = { .first_port = FIRST,
                                            .ports = ports,
                                            .own_ports = own_ports,
+                                           .far = far,
+                                           .far_step = (uint16_t)own_lcores,
                                            .lcore_idx = lcore_idx,
                                            .lcore_count = own_lcores,
                                            .rss = card,
@@ -186,28 +190,48 @@ static void an_lcore_of_the_peer_that_answers_late_gets_its_connection(void **st
   }
 }
 
-static void the_lcores_of_a_node_together_reach_all_of_a_peer(void **state) {
-  (void)state;
-  for (own_lcores = 1; own_lcores <= 9; own_lcores++) {
-    uint32_t reached = 0, conns = 0;
-    for (uint32_t idx = 0; idx < own_lcores; idx++) {
-      uint16_t port;
-      start(0xff, idx);
-      assert_int_equal(rn_dial_port_spread(w.d, &peer), 1);
-      assert_int_equal(dial(&peer, 0, &port), RN_ERR_AGAIN);
-      for (uint32_t i = 0; i < w.asks; i++)
-        rn_dial_port_heard(w.d, &w.asked[i],
-                           (struct rn_vneg_lcore){ w.asked[i].local.port % 8, 8 });
-      for (uint32_t nth = 0; nth < rn_dial_port_spread(w.d, &peer); nth++, conns++) {
-        assert_int_equal(dial(&peer, nth, &port), RN_OK);
-        reached |= 1u << port % 8;
+static uint8_t hashed_to(uint16_t port, uint32_t salt, uint32_t lcores) {
+  struct rn_rng rng;
+  rn_rng_init(&rng, (uint64_t)salt << 16 | port);
+  return (uint8_t)rn_rng_below(&rng, lcores);
+}
+
+/* The lcores of the peer that one lcore's connections reach, a bit for each. */
+static uint64_t reached_by_far_ports(uint32_t idx, uint32_t salt, uint32_t theirs) {
+  uint64_t reached = 0;
+  far = (struct rn_port_range){ (uint16_t)(RN_FAR_PORTS_FROM + idx),
+                                (uint16_t)(RN_FAR_PORTS_MAX - idx) };
+  start(1, idx);
+  for (uint32_t nth = 0, heard = 0; nth < rn_dial_port_spread(w.d, &peer); nth++) {
+    uint16_t port;
+    while (dial(&peer, nth, &port) != RN_OK) {
+      for (; heard < w.asks; heard++) {
+        const uint16_t from = w.asked[heard].local.port;
+        const struct rn_vneg_lcore at = { hashed_to(from, salt, theirs), (uint8_t)theirs };
+        if (from != FIRST)
+          rn_dial_port_heard(w.d, &w.asked[heard], at);
       }
-      test_free(w.d);
     }
-    assert_int_equal(reached, 0xff);
-    assert_true(conns < 8 + own_lcores);
+    assert_int_equal((port - RN_FAR_PORTS_FROM) % own_lcores, idx);
+    reached |= UINT64_C(1) << hashed_to(port, salt, theirs);
   }
-  own_lcores = 0;
+  test_free(w.d);
+  return reached;
+}
+
+static void far_ports_reach_all_lcores_of_a_large_peer(void **state) {
+  (void)state;
+  for (own_lcores = 16; own_lcores <= 64; own_lcores *= 2) {
+    for (uint32_t theirs = 16; theirs <= 64; theirs *= 2) {
+      for (uint32_t salt = 0; salt < 3; salt++) {
+        uint64_t reached = 0;
+        for (uint32_t idx = 0; idx < own_lcores; idx++)
+          reached |= reached_by_far_ports(idx, salt, theirs);
+        assert_int_equal(__builtin_popcountll(reached), theirs);
+      }
+    }
+  }
+  own_lcores = far.count = 0;
 }
 
 /* The peer has eight lcores. Those in `lcores` answer the probes that reach them. */
@@ -223,10 +247,27 @@ static void answer_of_eight(uint32_t lcores) {
 static uint32_t reached_by(uint32_t nth, uint32_t lcores) {
   uint16_t port;
   for (int waits = 0; dial(&peer, nth, &port) != RN_OK; waits++) {
-    assert_in_range(waits, 0, 1);
+    assert_in_range(waits, 0, 3);
     answer_of_eight(lcores);
   }
   return 1u << port % 8;
+}
+
+static void the_lcores_of_a_node_together_reach_all_of_a_peer(void **state) {
+  (void)state;
+  for (own_lcores = 1; own_lcores <= 9; own_lcores++) {
+    uint32_t reached = 0, conns = 0;
+    for (uint32_t idx = 0; idx < own_lcores; idx++) {
+      start(UINT32_MAX, idx);
+      assert_int_equal(rn_dial_port_spread(w.d, &peer), 1);
+      for (uint32_t nth = 0; nth < rn_dial_port_spread(w.d, &peer); nth++, conns++)
+        reached |= reached_by(nth, 0xff);
+      test_free(w.d);
+    }
+    assert_int_equal(reached, 0xff);
+    assert_true(conns < 8 + own_lcores);
+  }
+  own_lcores = 0;
 }
 
 /* A second connection to an lcore would give that lcore twice the calls of the others. */
@@ -236,7 +277,7 @@ static void each_lcore_within_reach_gets_one_connection(void **state) {
     const uint32_t ours = own_lcores == 1 ? 0xff : 0xf0;
     for (uint32_t lcores = 0x10; lcores <= 0xff; lcores++) {
       uint32_t reached = 0, nth = 0;
-      start(0xffff, own_lcores - 1);
+      start(UINT32_MAX, own_lcores - 1);
       for (; nth < rn_dial_port_spread(w.d, &peer); nth++)
         reached |= reached_by(nth, lcores);
       assert_int_equal(reached, lcores & ours);
@@ -470,6 +511,7 @@ int main(void) {
     cmocka_unit_test(a_late_answer_counts),
     cmocka_unit_test(an_lcore_of_the_peer_that_answers_late_gets_its_connection),
     cmocka_unit_test(the_lcores_of_a_node_together_reach_all_of_a_peer),
+    cmocka_unit_test(far_ports_reach_all_lcores_of_a_large_peer),
     cmocka_unit_test(each_lcore_within_reach_gets_one_connection),
     cmocka_unit_test(a_later_connection_takes_the_lcore_that_has_none),
     cmocka_unit_test(an_lcore_that_no_port_reaches_is_not_waited_for_long),

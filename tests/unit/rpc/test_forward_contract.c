@@ -59,8 +59,8 @@ static int setup(void **state) {
   struct director *d = &world->dir;
   d->fan.method = "echo";
   d->routes[0].cfg.timeout_ns = RN_CONFIG_AUTO_NS;
-  assert_true(rn_places_shared_bytes(1, world->worker_count) <= sizeof(places));
-  d->forward_params.places = (struct rn_places_params){ .shared = places, .lcores = 1 };
+  assert_true(rn_slots_shared_bytes(1, world->worker_count) <= sizeof(places));
+  d->forward_params.slots = (struct rn_slots_params){ .shared = places, .lcores = 1 };
   d->forward_params.limits.buffers = 128;
   d->server_config.min_bytes_per_s = 16384;
   d->server_config.min_rate_is_auto = true;

@@ -26,13 +26,14 @@ static void goes_through_a_command_line(void **state) {
   struct rn_mandate m = sample, back;
   char text[RN_MANDATE_TEXT_BYTES];
   rn_mandate_text(&m, text);
-  assert_string_equal(text, "59802:59803:1:0:0:251:eth0");
+  assert_string_equal(text, "59802:59803:1:0:0:251:0:0:eth0");
   assert_int_equal(rn_mandate_parse(text, &back), RN_OK);
   assert_memory_equal(&back, &m, sizeof(m));
 
   /* the longest possible text */
   m.uid = m.gid = m.sandbox = m.driver = m.mode = UINT32_MAX;
   m.udp_ports = UINT64_MAX;
+  m.far_ports = (struct rn_port_range){ 61000, 960 };
   memset(m.place, ':', sizeof(m.place) - 1);
   rn_mandate_text(&m, text);
   assert_int_equal(rn_mandate_parse(text, &back), RN_OK);
@@ -46,24 +47,25 @@ static void any_other_text_is_refused(void **state) {
     "1",
     "1:2:3",
     "1:2:3:4",
-    ":2:1:0:0:1:eth0",
-    "1::1:0:0:1:eth0",
-    "-1:2:1:0:0:1:eth0",
-    "1:2:1:0x0:0:1:eth0",
-    " 1:2:1:0:0:1:eth0",
-    "4294967296:2:1:0:0:1:eth0",
-    "99999999999999999999999:2:1:0:0:1:eth0",
-    "1:2:1:0:0:eth0",
-    "1:2:1:0:0:2:eth0",
-    "1:2:1:0:0:18446744073709551617:eth0",
+    ":2:1:0:0:1:0:0:eth0",
+    "1::1:0:0:1:0:0:eth0",
+    "-1:2:1:0:0:1:0:0:eth0",
+    "1:2:1:0x0:0:1:0:0:eth0",
+    " 1:2:1:0:0:1:0:0:eth0",
+    "4294967296:2:1:0:0:1:0:0:eth0",
+    "99999999999999999999999:2:1:0:0:1:0:0:eth0",
+    "1:2:1:0:0:1:eth0",
+    "1:2:1:0:0:1:65000:960:eth0",
+    "1:2:1:0:0:2:0:0:eth0",
+    "1:2:1:0:0:18446744073709551617:0:0:eth0",
   };
   struct rn_mandate m = sample;
   for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
     assert_int_equal(rn_mandate_parse(texts[i], &m), RN_ERR_INVAL);
     assert_memory_equal(&m, &sample, sizeof(m));
   }
-  char too_long[12 + RN_CONFIG_PLACE_BYTES + 1] = "1:2:1:0:0:1:";
-  memset(too_long + 12, 'a', RN_CONFIG_PLACE_BYTES);
+  char too_long[16 + RN_CONFIG_PLACE_BYTES + 1] = "1:2:1:0:0:1:0:0:";
+  memset(too_long + 16, 'a', RN_CONFIG_PLACE_BYTES);
   assert_int_equal(rn_mandate_parse(too_long, &m), RN_ERR_INVAL);
   assert_memory_equal(&m, &sample, sizeof(m));
 }

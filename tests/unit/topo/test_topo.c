@@ -173,7 +173,7 @@ static void errors_name_the_field(void **state) {
   assert_int_equal(rn_topo_check(&t, why, sizeof(why)), RN_OK);                                    \
   change;                                                                                          \
   refused(&t, field)
-  REFUSED(t.config.lcores.count = 33, "lcores.count is out of range");
+  REFUSED(t.config.lcores.count = 65, "lcores.count is out of range");
   REFUSED(t.config.lcores.count = 0, "lcores.count is auto");
   REFUSED(t.cid.config_id = 7, "cid.config_id");
   REFUSED(t.config.tls.require_client_cert = true, "require_client_cert");

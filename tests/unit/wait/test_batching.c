@@ -11,42 +11,42 @@
 
 static struct rn_admission a;
 static struct rn_wheel wheel;
-static struct rn_desk quick, job;
+static struct rn_wait_method quick, job;
 static _Alignas(64) uint8_t shared[1U << 17];
 static bool are_asleep;
 
-static bool sleeps(void *ctx, uint32_t runner) { return (void)ctx, (void)runner, are_asleep; }
+static bool sleeps(void *ctx, uint32_t thread) { return (void)ctx, (void)thread, are_asleep; }
 static void pass(uint64_t ns) { rn_wheel_set_now(&wheel, rn_wheel_now(&wheel) + ns); }
 
 static void begin(uint32_t places) {
   static const struct rn_admission_ops ops = { .sleeps = sleeps };
-  assert_true(rn_places_shared_bytes(1, RN_ADMISSION_COUNTS) <= sizeof(shared));
+  assert_true(rn_slots_shared_bytes(1, RN_ADMISSION_COUNTS) <= sizeof(shared));
   memset(&a, 0, sizeof(a));
   memset(shared, 0, sizeof(shared));
   rn_wheel_init(&wheel, 1000000 * US);
-  rn_admission_init(&a, &(struct rn_admission_params){ .places = { .shared = shared, .lcores = 1 },
+  rn_admission_init(&a, &(struct rn_admission_params){ .slots = { .shared = shared, .lcores = 1 },
                                                        .wheel = &wheel,
                                                        .ops = &ops });
-  rn_desk_init(&quick, &a);
-  rn_desk_init(&job, &a);
+  rn_wait_method_init(&quick, &a);
+  rn_wait_method_init(&job, &a);
   for (uint32_t i = 0; i < THREADS; i++) {
-    rn_admission_runner(&a, i, (struct rn_runner){ .open_most = 99, .easy = 99, .places = places });
+    rn_admission_thread(&a, i, (struct rn_thread){ .open_most = 99, .easy = 99, .slots = places });
     rn_admission_open(&a, i, true);
-    rn_desk_serve(&quick, i, 0, 0);
-    rn_desk_serve(&job, i, 0, 0);
+    rn_wait_method_serve(&quick, i, 0, 0);
+    rn_wait_method_serve(&job, i, 0, 0);
   }
   a.batch = RN_BATCH_MOST;
   are_asleep = true;
 }
 
-static uint32_t call(struct rn_desk *d, struct rn_entry *e) {
-  *e = (struct rn_entry){ .desk = d };
+static uint32_t call(struct rn_wait_method *d, struct rn_entry *e) {
+  *e = (struct rn_entry){ .method = d };
   assert_int_equal(rn_admission_call(&a, e), RN_PLACED);
-  return e->runner;
+  return e->thread;
 }
 
 /* BURST calls that end after took_ns. Returns the most that one thread got. */
-static uint32_t turn(struct rn_desk *d, uint64_t took_ns) {
+static uint32_t turn(struct rn_wait_method *d, uint64_t took_ns) {
   struct rn_entry e[BURST];
   uint32_t got[THREADS] = { 0 }, most = 0;
   for (uint32_t i = 0; i < BURST; i++) {
@@ -62,7 +62,7 @@ static uint32_t turn(struct rn_desk *d, uint64_t took_ns) {
   return most;
 }
 
-static uint32_t teach(struct rn_desk *d, uint64_t took_ns) {
+static uint32_t teach(struct rn_wait_method *d, uint64_t took_ns) {
   for (uint32_t i = 0; i < 100; i++)
     turn(d, took_ns);
   return turn(d, took_ns);
@@ -177,7 +177,7 @@ TEST(neither_a_short_stall_nor_a_new_thread_ends_a_pause) {
   teach(&quick, 20 * US);
   turn_with_a_miss(200000 * US, false);
   turn(&quick, 20000 * US);
-  rn_desk_serve(&quick, 0, 0, 0);
+  rn_wait_method_serve(&quick, 0, 0, 0);
   assert_int_equal(calls_without_batches(), RN_BATCH_PAUSE_MOST);
 }
 

@@ -40,7 +40,7 @@ static void on_start(void *ctx, struct rn_dispatch_job *job, const struct rn_dis
 }
 
 static int on_claim(void *ctx, struct rn_post *post, struct rn_dispatch_job *job,
-                    const struct rn_addr *worker, uint64_t age_ns) {
+                    const struct rn_addr *worker, int64_t age_ns) {
   (void)ctx, (void)job, (void)worker, (void)age_ns;
   claimed = post;
   claims += post->key == FULL;
@@ -74,7 +74,7 @@ static void begin(enum worker owner, uint64_t gone_ns) {
                                               .release = on_release,
                                               .is_stalled = on_is_stalled };
   const struct rn_dispatch_params p = {
-    .limits = { .waiting = 100, .clients = 1, .lines = 4, .posts = 4 },
+    .limits = { .waiting = 100, .clients = 1, .queues = 4, .posts = 4 },
     .grace_ns = &grace_ns,
     .wheel = &wheel,
     .ops = &ops

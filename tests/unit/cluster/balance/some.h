@@ -19,6 +19,12 @@ static inline void *some_mem(size_t bytes) {
   return mem;
 }
 
+/* The sums that lcores share. */
+static inline void *some_sums(uint32_t lcores, uint32_t slots) {
+  const size_t bytes = rn_load_shared_bytes(lcores, slots);
+  return memset(some_mem(bytes), 0, bytes);
+}
+
 /* "w<i>" in slot i. id: memory for its text, which must outlive the result. */
 static inline struct rn_bal_spec some_spec(uint32_t i, char id[16]) {
   int n = snprintf(id, 16, "w%u", i);
@@ -91,7 +97,7 @@ static inline void some_adopt(struct some *s, uint32_t n, uint64_t zone, some_ch
 /* Starts the only lcore, with the workers w0..w<n-1>. */
 static inline void some_start(struct some *s, const struct rn_bal_config *cfg, uint32_t n,
                               uint64_t seed) {
-  some_on(s, some_mem(rn_load_shared_bytes(1, SOME_SLOTS)), 1, 0, cfg, seed);
+  some_on(s, some_sums(1, SOME_SLOTS), 1, 0, cfg, seed);
   some_adopt(s, n, 0, NULL);
 }
 

@@ -46,7 +46,7 @@ static void pools_that_do_not_fit_are_refused(void **state) {
   some_start(&s, &cfg, 3, 1);
   struct rn_worker_set *old = some_pool(3, 1, 0, NULL), *many = some_pool(20, 9, 0, NULL);
   assert_int_equal(rn_bal_adopt(s.b, old), RN_ERR_STATE);
-  void *shared = some_mem(rn_load_shared_bytes(1, 5)), *mem = some_mem(rn_load_footprint(5));
+  void *shared = some_sums(1, 5), *mem = some_mem(rn_load_footprint(5));
   assert_int_equal(rn_load_init(mem, shared, 1, 5, 0, &small), RN_OK);
   void *at = some_mem(rn_bal_footprint(19));
   assert_int_equal(rn_bal_init(at, 19, &cfg, small, 1, &b), RN_OK);
@@ -66,7 +66,7 @@ static void no_worker_is_an_error_at_once(void **state) {
   struct rn_bal_config cfg = usual();
   struct rn_bal_ask ask = { 0 };
   struct rn_bal_ticket t;
-  some_on(&s, some_mem(rn_load_shared_bytes(1, SOME_SLOTS)), 1, 0, &cfg, 1);
+  some_on(&s, some_sums(1, SOME_SLOTS), 1, 0, &cfg, 1);
   assert_int_equal(rn_bal_check(s.b), RN_OK);
   assert_int_equal(rn_bal_pick(s.b, &ask, &t), RN_ERR_NOENT);
   some_adopt(&s, 0, 0, NULL);

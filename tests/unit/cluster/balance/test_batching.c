@@ -15,7 +15,7 @@ static uint64_t now_ns;
 
 static int begin(void **state) {
   struct rn_bal_config cfg = rn_bal_defaults(&rn_bal_least_connections);
-  void *shared = some_mem(rn_load_shared_bytes(2, SOME_SLOTS));
+  void *shared = some_sums(2, SOME_SLOTS);
   (void)state;
   cfg.batch = LONGEST;
   for (uint32_t i = 0; i < 2; i++) {

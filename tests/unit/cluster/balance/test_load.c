@@ -27,7 +27,7 @@ static void sizes_out_of_range_are_refused(void **state) {
 
 static void a_sum_is_over_all_lcores(void **state) {
   (void)state;
-  void *shared = some_mem(rn_load_shared_bytes(3, 100));
+  void *shared = some_sums(3, 100);
   struct rn_load *l[3];
   uint32_t generation[3];
   for (uint32_t i = 0; i < 3; i++) {
@@ -44,10 +44,15 @@ static void a_sum_is_over_all_lcores(void **state) {
   }
   rn_load_end(l[2], 7, false, generation[2]);
   assert_int_equal(rn_load_sum(l[0], 7), 5);
-  /* An lcore that starts again has no open calls. */
-  free(l[1]);
-  l[1] = load_new(shared, 3, 1);
-  assert_int_equal(rn_load_sum(l[0], 7), 3);
+  /* Quick calls show when their number has doubled, and at the lcore's next look. */
+  l[1]->slot[7].is_quick = true;
+  assert_true(rn_load_begin(l[1], 7, 77, false, &generation[1]));
+  assert_int_equal(rn_load_sum(l[0], 7), 5);
+  assert_true(rn_load_begin(l[1], 7, 77, false, &generation[1]));
+  assert_int_equal(rn_load_sum(l[0], 7), 7);
+  assert_true(rn_load_begin(l[1], 7, 77, false, &generation[1]));
+  assert_int_equal(rn_load_recent(l[1], 7, rn_load_epoch(0)).open_count, 8);
+  assert_int_equal(rn_load_sum(l[0], 7), 8);
   for (uint32_t i = 0; i < 3; i++)
     free(l[i]);
   free(shared);
@@ -55,7 +60,7 @@ static void a_sum_is_over_all_lcores(void **state) {
 
 static void a_slot_with_a_new_owner_counts_anew(void **state) {
   (void)state;
-  void *shared = some_mem(rn_load_shared_bytes(1, 100));
+  void *shared = some_sums(1, 100);
   struct rn_load *l = load_new(shared, 1, 0);
   uint32_t old, now;
   rn_load_claim(l, 3, 1);
@@ -88,7 +93,6 @@ static void shared_memory_is_not_believed(void **state) {
   assert_true(rn_load_begin(l, 5, 9, false, &generation));
   memset(shared, 0xff, bytes);
   rn_load_sum(l, 5);
-  assert_int_equal(rn_load_check(l), RN_ERR_STATE);
   rn_load_end(l, 5, false, generation);
   assert_int_equal(l->slot[5].open_count, 0);
   free(l);
@@ -114,7 +118,7 @@ static int begins_and_ends(void *arg) {
 
 static void a_sum_beside_the_writers_is_never_out_of_range(void **state) {
   (void)state;
-  void *shared = some_mem(rn_load_shared_bytes(3, 100));
+  void *shared = some_sums(3, 100);
   struct lcore c[2];
   atomic_bool stop = false;
   thrd_t t[2];

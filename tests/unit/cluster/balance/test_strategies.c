@@ -203,7 +203,7 @@ static void least_connections_shares_ties_of_the_busy(void **state) {
 static void least_connections_counts_the_calls_of_all_lcores(void **state) {
   (void)state;
   struct rn_bal_config cfg = rn_bal_defaults(&rn_bal_least_connections);
-  void *shared = some_mem(rn_load_shared_bytes(4, SOME_SLOTS));
+  void *shared = some_sums(4, SOME_SLOTS);
   struct some s[4];
   struct rn_bal_ticket t;
   struct rn_bal_ask ask = { 0 };

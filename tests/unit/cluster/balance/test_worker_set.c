@@ -146,7 +146,7 @@ static void damaged_bytes_are_refused_or_harmless(void **state) {
     } else {
       struct some s;
       struct rn_bal_ask ask = { .now_ns = 1 };
-      some_on(&s, some_mem(rn_load_shared_bytes(1, SOME_SLOTS)), 1, 0, &cfg, round);
+      some_on(&s, some_sums(1, SOME_SLOTS), 1, 0, &cfg, round);
       if (rn_bal_adopt(s.b, p) == RN_OK)
         for (; ask.affinity < 20; ask.affinity++) {
           struct rn_bal_ticket t;

@@ -1,4 +1,4 @@
-/* tests/unit/wait/test_places.c */
+/* tests/unit/wait/test_slots.c */
 #include "rn_cases.h"
 
 #include <pthread.h>
@@ -10,7 +10,7 @@
 #define MOST   2u
 #define ROUNDS 3000u
 
-static struct rn_places lcores[LCORES];
+static struct rn_slots lcores[LCORES];
 static sem_t bells[LCORES];
 static pthread_barrier_t all;
 static _Atomic uint32_t turns, holders, too_many;
@@ -26,20 +26,20 @@ static int setup(void **state) {
   memset(shared, 0, sizeof(shared));
   for (uint32_t i = 0; i < LCORES; i++) {
     sem_init(&bells[i], 0, 0);
-    rn_places_init(&lcores[i],
-                   &(struct rn_places_params){
-                       .shared = shared, .lcores = LCORES, .lcore_idx = i, .wake = wake });
+    rn_slots_init(&lcores[i],
+                  &(struct rn_slots_params){
+                      .shared = shared, .lcores = LCORES, .lcore_idx = i, .wake = wake });
   }
-  return rn_places_shared_bytes(LCORES, 1) > sizeof(shared);
+  return rn_slots_shared_bytes(LCORES, 1) > sizeof(shared);
 }
 
 /* A pass for one call. */
-static bool is_placed(struct rn_places *p, uint32_t most, uint64_t turn_ns) {
-  rn_places_begin(p);
-  const bool got = rn_places_free(p, 0, most, turn_ns) > 0 && rn_places_take(p, 0, most);
+static bool is_placed(struct rn_slots *p, uint32_t most, uint64_t turn_ns) {
+  rn_slots_begin(p);
+  const bool got = rn_slots_free(p, 0, most, turn_ns) > 0 && rn_slots_take(p, 0, most);
   if (!got)
-    rn_places_want(p, 0, most, turn_ns);
-  rn_places_end(p);
+    rn_slots_want(p, 0, most, turn_ns);
+  rn_slots_end(p);
   return got;
 }
 
@@ -47,34 +47,34 @@ TEST_WITH(a_place_is_left_to_the_earliest_turn_until_that_withdraws, setup, NULL
   assert_true(is_placed(&lcores[0], 1, 10));
   assert_false(is_placed(&lcores[1], 1, 30));
   assert_false(is_placed(&lcores[2], 1, 20));
-  assert_true(rn_places_sleep(&lcores[2]));
-  rn_places_give(&lcores[0], 0);
+  assert_true(rn_slots_sleep(&lcores[2]));
+  rn_slots_give(&lcores[0], 0);
   assert_int_equal(sem_trywait(&bells[2]), 0);
-  assert_int_equal(rn_places_free(&lcores[0], 0, 1, 40), 0);
+  assert_int_equal(rn_slots_free(&lcores[0], 0, 1, 40), 0);
   assert_false(is_placed(&lcores[1], 1, 30));
-  assert_false(rn_places_is_due(&lcores[1]));
-  rn_places_begin(&lcores[2]);
-  rn_places_end(&lcores[2]);
-  assert_true(rn_places_is_due(&lcores[1]));
+  assert_false(rn_slots_is_due(&lcores[1]));
+  rn_slots_begin(&lcores[2]);
+  rn_slots_end(&lcores[2]);
+  assert_true(rn_slots_is_due(&lcores[1]));
   assert_true(is_placed(&lcores[1], 1, 30));
 }
 
 /* The threads meet often, so no later call makes up for a lost wake-up: the test would hang. */
 static void *compete(void *arg) {
-  struct rn_places *p = arg;
+  struct rn_slots *p = arg;
   for (uint32_t i = 0; i < ROUNDS; i++) {
     if (i % 16 == 0)
       pthread_barrier_wait(&all);
     const uint32_t most = 1 + i / 16 % MOST;
     for (const uint32_t turn = turns++; !is_placed(p, most, turn);) {
-      if (rn_places_sleep(p))
+      if (rn_slots_sleep(p))
         sem_wait(&bells[p->p.lcore_idx]);
     }
     too_many += ++holders > most;
     if (i % 16 == 0)
       nanosleep(&(struct timespec){ .tv_nsec = 1000 }, NULL);
     holders--;
-    rn_places_give(p, 0);
+    rn_slots_give(p, 0);
   }
   return NULL;
 }
@@ -88,7 +88,7 @@ TEST_WITH(threads_keep_the_limit_and_miss_no_bell, setup, NULL) {
   for (uint32_t i = 0; i < LCORES; i++)
     pthread_join(threads[i], NULL);
   assert_int_equal(too_many, 0);
-  assert_int_equal(rn_places_used(&lcores[0], 0), 0);
+  assert_int_equal(rn_slots_used(&lcores[0], 0), 0);
 }
 
 /* ---- the queues of two lcores, for one slot ---- */
@@ -98,7 +98,7 @@ TEST_WITH(threads_keep_the_limit_and_miss_no_bell, setup, NULL) {
 static struct rn_wheel wheel;
 static struct {
   struct rn_admission admission;
-  struct rn_desk desk;
+  struct rn_wait_method wait;
   _Alignas(64) uint8_t share[1024];
 } both[2];
 static struct rn_entry *running, *shed;
@@ -118,14 +118,14 @@ static int setup_queues(void **state) {
   rn_wheel_init(&wheel, 1000 * MS);
   for (uint32_t i = 0; i < 2; i++) {
     struct rn_admission *a = &both[i].admission;
-    struct rn_admission_params p = { .places = lcores[i].p, .wheel = &wheel, .ops = &ops };
+    struct rn_admission_params p = { .slots = lcores[i].p, .wheel = &wheel, .ops = &ops };
     rn_share_init(both[i].share, &(struct rn_share_config){ .total = 100, .holders = 2 },
                   &p.waiting);
     rn_admission_init(a, &p);
-    rn_admission_runner(a, 0, (struct rn_runner){ .open_most = 9, .easy = 9, .places = 1 });
+    rn_admission_thread(a, 0, (struct rn_thread){ .open_most = 9, .easy = 9, .slots = 1 });
     rn_admission_open(a, 0, true);
-    rn_desk_init(&both[i].desk, a);
-    rn_desk_serve(&both[i].desk, 0, 0, 0);
+    rn_wait_method_init(&both[i].wait, a);
+    rn_wait_method_serve(&both[i].wait, 0, 0, 0);
   }
   return 0;
 }
@@ -142,16 +142,17 @@ static void pass(uint32_t ms) {
 static void come(struct rn_entry *e, uint32_t lcore_idx, uint32_t client) {
   const uint64_t now_ns = rn_wheel_now(&wheel);
   *e = (struct rn_entry){
-    .desk = &both[lcore_idx].desk,
+    .method = &both[lcore_idx].wait,
     .w = { .since_ns = now_ns, .deadline_ns = now_ns + 1000 * MS, .client = client }
   };
-  if (rn_admission_call(e->desk->admission, e) == RN_PLACED)
+  if (rn_admission_call(e->method->admission, e) == RN_PLACED)
     running = e;
+  (void)rn_admission_feed(e->method->admission); /* in the same turn, as an lcore does */
   pass(10);
 }
 
 static struct rn_entry *next_job(void) {
-  rn_admission_leave(running->desk->admission, running);
+  rn_admission_leave(running->method->admission, running);
   pass(10);
   return running;
 }
