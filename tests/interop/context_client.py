@@ -474,7 +474,7 @@ def full_context(lab, client):
 
 @case
 def unknown_and_ignored_fields(lab, client):
-    unknown = [(0, b""), (32, b"even"), (33, b"odd"), (33, b"again"), (16383, bytes(300)), (CODE, bytes(9)), (NOT_RUN, b""), (NOT_RUN, b"")]
+    unknown = [(0, b""), (32, b"even"), (33, b"odd"), (33, b"again"), (16383, bytes(300)), (CODE, bytes(9)), (LATENCY, b""), (LATENCY, b"")]
     line = lab.record(client, *unknown, entry(b"token", b"behind"))
     check(line.get("metadata") == {"token": "behind"}, line)
     for ignored in ((TRACE, b"short"), (TRACE, bytes(25)), (TRACE_STATE, b"\n"), (WANTS_LOAD, b"value")):

@@ -244,9 +244,10 @@ TEST_WITH(a_restarted_server_gets_the_held_calls_of_all_callers_oldest_first, st
   static uint32_t results;
   uint64_t id = 0;
   server_set_back(f->server, &no_room, UINT32_MAX);
-  for (uint8_t i = 0; i < sizeof(order); i++) {
+  for (uint32_t i = 0; i < sizeof(order); i++) {
     const struct rpcnet_call_options o = { RPCNET_SIZE(o), .caller_key = 10U + i % 8 };
-    id = rpcnet_client_start_with(f->cl, "count", &i, 1, &o, count_results, &results);
+    const uint8_t number = (uint8_t)i;
+    id = rpcnet_client_start_with(f->cl, "count", &number, 1, &o, count_results, &results);
     assert_int_equal(rpcnet_client_wait(f->cl, id, 37), RPCNET_AGAIN);
   }
   server_drain(f->server);
