@@ -14,6 +14,7 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
@@ -178,6 +179,17 @@ def director_dials_from_the_ports_of_each_lcore(world: World) -> None:
         return {port % 2 for port in peers if 9000 < port < 9032}
 
     until(lambda: len(ports()) == 2, PATIENCE_S, "both lcores dial from ports of their own")
+
+
+@long_case
+def waits_for_the_port_of_a_killed_predecessor(world: World) -> None:
+    laptop = Laptop(world)
+    first = laptop.start("first", port={"addresses": ["127.0.0.1"]})
+    second = laptop.add("second", port={"addresses": ["127.0.0.1"], "listen_port": 8080})
+    second.launch()
+    time.sleep(0.3)
+    first.kill()
+    second.wait_ready()
 
 
 @long_case
