@@ -122,7 +122,7 @@ static uint32_t fire_timers(struct rn_lcore *lc) {
   const uint64_t at = rn_wheel_next_expiry(&lc->wheel);
   if (at > lc->now_ns)
     return 0;
-  if (at + RN_NS_PER_MS < lc->now_ns)
+  if (at + RN_NS_PER_MS < lc->now_ns && rn_wheel_next_due(&lc->wheel) + RN_NS_PER_MS < lc->now_ns)
     lc->stats.lcore.late_timers++;
   return rn_wheel_fire(&lc->wheel, lc->now_ns);
 }
@@ -164,7 +164,7 @@ static void yield(struct rn_lcore *lc) {
  * that a message between this check and the sleep rings the bell. */
 static void sleep_lcore(struct rn_lcore *lc, uint64_t most_ns) {
   const bool measures = rn_idle_measures(&lc->idle, lc->now_ns);
-  const uint64_t at = rn_wheel_next_expiry(&lc->wheel);
+  const uint64_t at = rn_wheel_next_due(&lc->wheel);
   const uint64_t most = measures && RN_IDLE_MEASURE_NS < most_ns ? RN_IDLE_MEASURE_NS : most_ns;
   uint64_t left = at <= lc->now_ns ? 0 : at - lc->now_ns;
   if (left > most)

@@ -445,8 +445,10 @@ uint64_t rn_quic_conn_heard_ns(const struct rn_quic_conn *c);
 /* The names of the peer's certificate (util/identity.h). NULL: the peer has none, or the handshake
  * is not completed. Valid as long as c. */
 struct rn_identity *rn_quic_conn_peer(const struct rn_quic_conn *c);
+/* The longest time for which the acknowledgement of a small message waits for data to send. */
+#define RN_QUIC_ACK_WAIT_NS UINT64_C(20000000)
 /* Acknowledges everything that c has received with the next rn_quic_tx, without waiting for data to
- * send. For a client that will not run for a while. */
+ * send. For an owner that will have none for a while. */
 void rn_quic_conn_ack(struct rn_quic_conn *c);
 /* Sends a PING after this much silence, on this connection alone; 0: never. */
 void rn_quic_conn_keep_alive(struct rn_quic_conn *c, uint64_t interval_ns);

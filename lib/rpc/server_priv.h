@@ -184,6 +184,7 @@ struct rn_rpc_server {
   uint32_t others_calls; /* in the other loads, at the time others_ns */
   uint64_t others_ns;
   uint64_t latency_ns; /* moving average of the unary calls that asked for the load */
+  uint64_t waited_ns;  /* for a slot, by the last call that had to wait */
   struct rn_metering metering;
   struct rn_meter unseen; /* until rn_rpc_server_meter */
   struct room room;

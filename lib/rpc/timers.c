@@ -101,6 +101,9 @@ void rn_call_wait(struct rn_call *c) {
   rn_waited_begin(&c->wait, c->turn == TURN_AT_ONCE, &c->v->metering.of[c->meter_idx],
                   server_now(c->v));
   c->turn = TURN_AWAITED;
+  /* No response will take the acknowledgement along, and its timer would wake the lcore again. */
+  if (c->v->waited_ns > RN_QUIC_ACK_WAIT_NS && c->s != NULL)
+    rn_quic_conn_ack(rn_quic_stream_conn(c->s));
   if (c->state == CALL_READING)
     start_reading_time(c, 0);
 }
@@ -112,6 +115,7 @@ void rn_call_wait_ends(struct rn_call *c) {
     return;
   c->turn = TURN_OVER;
   rn_waited_end(&c->wait, server_now(c->v));
+  c->v->waited_ns = c->wait.sum_ns;
   if (c->state == CALL_READING)
     start_reading_time(c, 0);
 }

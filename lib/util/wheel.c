@@ -44,6 +44,21 @@ uint64_t rn_wheel_next_expiry(const struct rn_wheel *w) {
   return tick == UINT64_MAX ? UINT64_MAX : tick << RN_WHEEL_TICK_BITS;
 }
 
+uint64_t rn_wheel_next_due(const struct rn_wheel *w) {
+  uint32_t level, searched = 0;
+  const uint64_t tick = next_tick(w, &level);
+  if (tick == UINT64_MAX)
+    return UINT64_MAX;
+  const struct rn_list *slot = &w->slots[level * RN_WHEEL_SLOTS + digit(tick, level)];
+  uint64_t first = UINT64_MAX;
+  for (const struct rn_list *n = slot->next; n != slot && first != tick; n = n->next) {
+    const uint64_t due =
+        ++searched > RN_WHEEL_SEARCHED ? tick : RN_LIST_ENTRY(n, struct rn_timer, node)->tick;
+    first = due < first ? due : first;
+  }
+  return first << RN_WHEEL_TICK_BITS;
+}
+
 uint32_t rn_wheel_fire(struct rn_wheel *w, uint64_t now_ns) {
   uint64_t target = tick_of(now_ns);
   uint32_t fired = 0;

@@ -34,6 +34,7 @@
 /* A timer for this time or a later one never fires. The wheel's own time stops one tick earlier. */
 #define RN_WHEEL_NEVER_NS (RN_WHEEL_TICK_MAX << RN_WHEEL_TICK_BITS)
 #define RN_WHEEL_PAUSE_NS UINT64_C(500000000)
+#define RN_WHEEL_SEARCHED 16u
 
 struct rn_timer {
   struct rn_list node;
@@ -115,6 +116,9 @@ static inline void rn_wheel_set(struct rn_wheel *w, struct rn_timer *t, uint64_t
  * next timer is far away, the result is earlier than its time. That fire then only moves timers to
  * a lower level, at most seven times for each timer. UINT64_MAX: no timer is set. */
 uint64_t rn_wheel_next_expiry(const struct rn_wheel *w);
+/* The same for an owner that sleeps meanwhile, and should not wake only to move timers: the time of
+ * the next timer itself, unless more than RN_WHEEL_SEARCHED timers share its slot. */
+uint64_t rn_wheel_next_due(const struct rn_wheel *w);
 
 /* Fires every timer that is due, in the order of ticks, those of one tick in any order. A timer is
  * out of the wheel when its function runs. The function may set and cancel any timer, and free its

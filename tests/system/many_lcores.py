@@ -28,7 +28,7 @@ BENCH = f"{BUILD}/tools/bench/rpcnet-bench"
 
 
 def serving(node):
-    return sum(app["state"] == "attached" and len(app["methods"]) == 6 for app in node.ask("apps")["applications"])
+    return sum(app["state"] == "attached" and len(app["methods"]) == 7 for app in node.ask("apps")["applications"])
 
 
 def requests(node):
@@ -114,6 +114,22 @@ def the_lcores_of_a_director_share_their_claims(world):
         check(0 < claims <= len(workers) + len(jobs) + 2, f"{claims} claims for {len(jobs)} jobs")
         for gate in gates:
             gate.touch()
+
+
+@long_case
+def a_call_that_waits_for_a_slot_costs_at_most_four_wake_ups(world):
+    with Fleet(world) as fleet:
+        node = fleet.add_worker(*SERVICE, "4", "4", lcores={"count": 16}, port={"driver": "udp"})
+        node.start()
+        fleet.serve(node)
+        until(lambda: serving(node) == 4, PATIENCE_S, lambda: f"it serves: {fleet.service_logs()}")
+        began, before = time.monotonic(), node.total("lcore", "sleeps")
+        world.place().run(BENCH, "throughput", node.addr, "--method", "Busy.nap", "--connections", 64, "--outstanding", 1, "--duration", 5, "--spin", 0)
+        calls, when_idle = sum(requests(node)), 16 * 10 * (time.monotonic() - began)
+        each = (node.total("lcore", "sleeps") - before - when_idle) / calls
+        check(node.total("queue", "waited") > calls / 2, "the calls did not wait")
+        check(each <= 4, f"{each:.1f} wake-ups for a call")
+        return f"{each:.1f} wake-ups for each of {calls} calls"
 
 
 def check_reach(world, lcores, driver):

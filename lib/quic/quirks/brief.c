@@ -15,8 +15,7 @@
 #define DATA_MOST    1100u /* bytes that we send in one frame: they fit a packet on any path */
 #define HELD_MOST    1000u /* A larger first frame without FIN is a part of a large message. */
 #define PADDING_MOST 200u  /* bytes that a packet of frames may be filled up with */
-#define ACK_WAIT_NS  UINT64_C(20000000) /* at most, whatever max_ack_delay allows */
-#define ACK_SOON_NS  UINT64_C(250000)   /* the same for several packets */
+#define ACK_SOON_NS  UINT64_C(250000) /* in place of RN_QUIC_ACK_WAIT_NS, for several packets */
 #define ACK_PACKETS  8u
 #define GAP_PACKETS  256u /* packets after a gap that are acknowledged in pairs */
 #define VECS         64u
@@ -255,7 +254,7 @@ ngtcp2_duration brief_ack_delay(const ngtcp2_conn *ng) {
   if (ng->callbacks.ack_datagram != brief_acked || (!several && since_ns != c->brief_ns))
     return 0;
   return ngtcp2_min(ng->local.transport_params.max_ack_delay / 4 * 3,
-                    several ? ACK_SOON_NS : ACK_WAIT_NS);
+                    several ? ACK_SOON_NS : RN_QUIC_ACK_WAIT_NS);
 }
 
 /* Small messages are soon followed by others in the opposite direction, which take the ACK along.

@@ -18,11 +18,12 @@ static inline bool expiry_is_idle(const struct rn_quic_conn *c) {
  * Otherwise a timer would wake the lcore after each answer, for nothing. */
 static inline uint64_t expiry_ns(const struct rn_quic_conn *c, uint64_t late_ns) {
   uint64_t *const pace_ns = &c->ng->tx.pacing.next_ts, next_ns = *pace_ns;
-  if (late_ns == PACE_ALL_SENT_NS && c->ng->pmtud == NULL && c->ng->pv == NULL &&
+  const bool is_idle = late_ns == PACE_ALL_SENT_NS || (next_ns != UINT64_MAX && expiry_is_idle(c));
+  if (is_idle && late_ns != 0 && c->ng->pmtud == NULL && c->ng->pv == NULL &&
       c->ng->pktns.rtb.probe_pkt_left == 0)
     *pace_ns = UINT64_MAX;
   else if (next_ns != UINT64_MAX)
-    *pace_ns += expiry_is_idle(c) ? PACE_ALL_SENT_NS : late_ns;
+    *pace_ns += is_idle ? PACE_ALL_SENT_NS : late_ns;
   const uint64_t at = c->steady ? steady_expiry(c->ng) : ngtcp2_conn_get_expiry(c->ng);
   *pace_ns = next_ns;
   return at;

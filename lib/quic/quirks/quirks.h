@@ -46,7 +46,7 @@
 /* ngtcp2 wants to be called as soon as pacing allows another packet. We call it this much later
  * when we have nothing to send (SENT), or when ngtcp2 has no frames of its own left either
  * (ALL_SENT). Only its probes wait for that call, so without any there is none. On a short path
- * the longer delay applies after any packet: expiry_is_idle. */
+ * any last packet counts as ALL_SENT, a lone acknowledgement too: expiry_is_idle. */
 #define PACE_SENT_NS     250000u
 #define PACE_ALL_SENT_NS 10000000u
 

@@ -33,6 +33,11 @@ static void job(struct rpcnet_call *c, const void *params, size_t len) {
   rpcnet_call_replyf(c, "done by %d", getpid());
 }
 
+static void nap(struct rpcnet_call *c, const void *params, size_t len) {
+  usleep(5000);
+  rpcnet_call_reply(c, params, len);
+}
+
 static void answer(struct rpcnet_call *c, const void *params, size_t len) {
   (void)params, (void)len;
   rpcnet_call_reply(c, long_answer, LONG_BYTES);
@@ -56,6 +61,7 @@ static int serve(uint32_t threads, uint32_t places) {
   rpcnet_app_describe(app, "Busy.job", "it blocks", 9);
   rpcnet_app_unary(app, "Busy.rpcnet.describe", rpcnet_call_reply);
   rpcnet_app_unary(app, "Busy.job", job);
+  rpcnet_app_unary(app, "Busy.nap", nap);
   rpcnet_app_unary(app, "Busy.answer", answer);
   rpcnet_app_stream(app, "Busy.item", &items);
   rpcnet_app_stream(app, "subscribe", &streams);

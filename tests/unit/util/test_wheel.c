@@ -147,6 +147,23 @@ static void next_expiry_leads_to_every_timer(void **state) {
   free(m);
 }
 
+static void a_sleeper_wakes_once_for_each_timer(void **state) {
+  (void)state;
+  struct rn_rng rng;
+  rn_rng_init(&rng, 9);
+  for (uint32_t count = 1; count <= TIMERS; count += 5) {
+    struct model *m = make(12345);
+    for (uint32_t i = 0; i < count; i++)
+      set(m, &m->probes[i], 1 + (rn_rng_next(&rng) >> 38));
+    for (uint64_t next; (next = rn_wheel_next_due(&m->w)) != UINT64_MAX; fire(m, next)) {
+      assert_true(next / RN_WHEEL_TICK_NS <= earliest(m));
+      assert_true(count > RN_WHEEL_SEARCHED || next / RN_WHEEL_TICK_NS == earliest(m));
+    }
+    assert_int_equal(m->fired, count);
+    free(m);
+  }
+}
+
 static struct again {
   struct rn_wheel w;
   struct rn_timer a, b;
@@ -197,6 +214,7 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(fires_each_timer_at_its_tick),
     cmocka_unit_test(next_expiry_leads_to_every_timer),
+    cmocka_unit_test(a_sleeper_wakes_once_for_each_timer),
     cmocka_unit_test(callback_may_cancel_and_set),
     cmocka_unit_test(times_past_the_range_never_fire),
   };
