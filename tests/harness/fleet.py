@@ -137,14 +137,19 @@ class Fleet(contextlib.ExitStack):
 
     def await_routes(self, method, workers):
         """Waits until the services of these workers have attached, and the directors know what they offer."""
+        until(lambda: all(method in node.ctl("apps", "--json") for node in workers), PATIENCE_S, lambda: f"the services attach: {self.service_logs()[-1000:]}", 0.2)
+        self.await_offers(self._running_directors(), workers)
+        self.await_workers(workers, method)
+
+    @staticmethod
+    def await_offers(directors, workers):
+        """Waits until the directors know the methods that the workers serve now."""
         def offer(node, worker):
             return node.members().get(worker.id, {}).get("tags", {}).get("rpcnet.methods")
 
-        until(lambda: all(method in node.ctl("apps", "--json") for node in workers), PATIENCE_S, lambda: f"the services attach: {self.service_logs()[-1000:]}", 0.2)
         time.sleep(1.1)  # a node renews its offer of methods once a second
-        until(lambda: all(offer(director, node) == offer(node, node) for director in self._running_directors() for node in workers),
+        until(lambda: all(offer(director, node) == offer(node, node) for director in directors for node in workers),
               PATIENCE_S, "the directors know the offers", 0.2)
-        self.await_workers(workers, method)
 
     def _running_directors(self):
         return [node for node in self.directors if node.process and node.process.poll() is None]

@@ -119,11 +119,14 @@ async def drained_director(scene: Scene) -> None:
     await asyncio.to_thread(node.wait_ready, PATIENCE_S)
     await eventually(lambda: len(node.try_ask("workers", f"{scene.name}.unary").get("workers", [])) >= 2, True, "the new director knows the workers")
     await eventually(lambda: scene.cluster.director.id in node.members(), True, "the new director knows the other")
+    # A director that has not heard of the method yet would send the jobs to the client's spare.
+    await asyncio.to_thread(scene.cluster.await_offers, [node], scene.cluster.workers)
     client = scene.client(node, zone="near", silence_ms=20_000)
     await client.call("echo", "on")
     await eventually(lambda: (client.servers().server, client.servers().spare), (node.addr, scene.cluster.director.addr), "the client's director and spare")
     scene.submit(4, pieces=30, client=client)
-    await eventually(lambda: node.total("queue", "waiting"), 4, "waiting jobs")
+    nodes = [node, scene.cluster.director, *scene.cluster.workers]
+    await eventually(lambda: scene.check() or [each.total("queue", "waiting") for each in nodes], [4, 0, 0, 0], "jobs that wait at the directors and the workers")
     await asyncio.to_thread(node.stop)
     await scene.settles([2, 2], 4)
 
