@@ -8,8 +8,6 @@
 #define SLOW_JOB_NS    UINT64_C(5000000)
 /* Slots that new calls leave free: a handler that blocks looks for its CANCEL in the ring. */
 #define SPARE_SLOTS 128u
-/* Half of the ring, so that the lcore can write the next request while a handler reads one. */
-#define LENT_PIECES 4u
 
 static inline int push_parts(struct apps *a, struct attached *app, enum rn_attach_down type,
                              const struct rn_ring_part *parts, uint32_t count) {
@@ -68,10 +66,11 @@ static void drop_params(struct app_call *c) {
 /* Whether a call of more than a piece goes in one message. Its handler then reads the params in the
  * ring, where the library would have to gather pieces on its heap.
  *
- * The call waits for that much room only directly behind another such call. Shorter messages could
+ * It takes at most half of the ring, so that the lcore can write the next request while a handler
+ * reads one. The call waits for that much room only directly behind another such call. Shorter messages could
  * otherwise take the room again and again. */
 static __attribute__((noinline)) bool is_lent(const struct attached *app, size_t bytes) {
-  return bytes <= (size_t)LENT_PIECES * app->piece &&
+  return sizeof(struct rn_attach_head) + bytes <= app->down.bytes_cap / 2 &&
          (app->last_lent == app->sent ||
           rn_ring_has_bytes(&app->down, sizeof(struct rn_attach_head) + bytes));
 }

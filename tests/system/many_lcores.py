@@ -116,6 +116,21 @@ def the_lcores_of_a_director_share_their_claims(world):
             gate.touch()
 
 
+@case
+def requests_of_any_size_pass_the_smaller_rings(world):
+    with Fleet(world) as fleet:
+        nodes = [fleet.add_worker(*SERVICE, "1", "0", lcores={"count": count}) for count in (9, 17)]
+        fleet.start()
+        place = world.place()
+        for node in nodes:
+            until(lambda node=node: serving(node) == 1, PATIENCE_S, lambda: f"it serves: {fleet.service_logs()}")
+            for size in 75_000, 20_000, 32_700, 40_000, 65_400, 140_000:  # only the first call of an lcore is sure to wait for room
+                report = json.loads(place.run(BENCH, "throughput", node.addr, "--method", "mirror", "--payload", size, "--connections", 1, "--outstanding", 4,
+                                              "--duration", 0.2, "--timeout", 60, "--spin", 0, "--quiet", "--json"))
+                check(report["errors"] == 0 and "is gone" not in node.log(), f"calls of {size} bytes have failed: {node.log()[-300:]}")
+            check(sum(requests(node)) >= 6 * 4, "there were no calls")
+
+
 @long_case
 def a_call_that_waits_for_a_slot_costs_at_most_four_wake_ups(world):
     with Fleet(world) as fleet:
