@@ -426,7 +426,7 @@ static bool feed_method(struct rn_admission *a, struct rn_wait_method *m) {
     rn_wheel_set(a->p.wheel, &a->look, admission_now(a) + RN_QUEUE_LOOK_NS);
   /* A call without time would only take the hidden slot of a call on another lcore. */
   if (w == NULL ||
-      (w->turn_ns > admission_now(a) && m->running > 0 && rn_limit_is_for_all(&m->limit)))
+      (w->turn_ns >= RN_TURN_HOPELESS_NS && m->running > 0 && rn_limit_is_for_all(&m->limit)))
     return false;
   struct rn_entry *e = RN_LIST_ENTRY(w, struct rn_entry, w);
   if (admission_take(a, e, w->turn_ns)) {

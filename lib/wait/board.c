@@ -42,6 +42,7 @@ struct rn_board *rn_board_join(struct rn_boards all, uint64_t id) {
       if ((users & ~USERS_MASK) != id << 8) {
         atomic_store(&b->served_ns, 0);
         atomic_store(&b->wait_ns, 0);
+        rn_board_note(b, &(struct rn_overload){ 0 });
       }
       return b;
     }
@@ -99,6 +100,27 @@ void rn_board_ring(struct rn_board *b, struct rn_slots *p) {
 bool rn_board_rang(struct rn_board *b, const struct rn_slots *p) {
   const uint64_t bit = rn_slots_bit(p);
   return (atomic_load(&b->rung) & bit) != 0 && (atomic_fetch_and(&b->rung, ~bit) & bit) != 0;
+}
+
+/* ---- estimates ---- */
+
+#define OVERLOAD_WORDS (sizeof(struct rn_overload) / sizeof(uint64_t))
+
+void rn_board_recall(const struct rn_board *b, struct rn_overload *o) {
+  uint64_t words[OVERLOAD_WORDS], any = 0;
+  for (size_t i = 0; i < OVERLOAD_WORDS; i++) {
+    words[i] = atomic_load_explicit(&b->overload[i], memory_order_relaxed);
+    any |= words[i];
+  }
+  if (any != 0)
+    memcpy(o, words, sizeof(*o));
+}
+
+void rn_board_note(struct rn_board *b, const struct rn_overload *o) {
+  uint64_t words[OVERLOAD_WORDS];
+  memcpy(words, o, sizeof(*o));
+  for (size_t i = 0; i < OVERLOAD_WORDS; i++)
+    atomic_store_explicit(&b->overload[i], words[i], memory_order_relaxed);
 }
 
 /* ---- cells ---- */

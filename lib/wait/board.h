@@ -8,8 +8,9 @@
  *                                 +--the grant holds only for its own connection--> SOLO
  *
  * The lcore with the claim may vacate its cell at any time. At a SOLO worker, each lcore keeps a
- * claim of its own. There is no lock, and all accesses are sequentially consistent. */
+ * claim of its own. There is no lock. Turns and cells are sequentially consistent. */
 #pragma once
+#include "wait/overload.h"
 #include "wait/slots.h"
 
 #define RN_BOARDS 256U
@@ -35,6 +36,7 @@ struct rn_board {
   _Atomic uint32_t asked;     /* attempts to claim since stands_ns */
   _Atomic int32_t room;       /* of all cells. It follows them, so it may be negative briefly */
   _Atomic bool has_vacancy;   /* a cell has become EMPTY since an lcore last made claims */
+  _Atomic uint64_t overload[sizeof(struct rn_overload) / sizeof(uint64_t)];
   _Atomic uint64_t turns_ns[RN_SLOTS_LCORES_MAX];
   _Atomic uint64_t cells[]; /* by the worker's index: struct rn_cell */
 };
@@ -69,6 +71,14 @@ bool rn_board_has_room(const struct rn_board *b, const struct rn_slots *p, uint6
 void rn_board_ring(struct rn_board *b, struct rn_slots *p);
 /* Whether this lcore was rung since it last asked. */
 bool rn_board_rang(struct rn_board *b, const struct rn_slots *p);
+
+/* ---- estimates ----
+ * An lcore sees too few of the method's calls to judge alone. Updates may cross: these are only
+ * estimates. */
+
+/* Replaces *o by the board's estimates, if it has any. */
+void rn_board_recall(const struct rn_board *b, struct rn_overload *o);
+void rn_board_note(struct rn_board *b, const struct rn_overload *o);
 
 /* ---- cells ---- */
 

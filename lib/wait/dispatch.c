@@ -334,10 +334,14 @@ void rn_dispatch_end(struct rn_dispatch *d, struct rn_dispatch_job *job, bool wa
   job->has_waited = false;
   if (waited)
     waits_no_more(d, job);
+  if (q->board != NULL)
+    rn_board_recall(q->board, &q->overload);
   if (was_answered)
     rn_overload_answered(&q->overload, now_ns - job->started_ns);
   else if (rn_overload_given_up(&q->overload, &job->w, job->started_ns, now_ns))
     d->stats.expired += waited;
+  if (q->board != NULL)
+    rn_board_note(q->board, &q->overload);
   if (waited)
     queue_shrinks(q);
 }

@@ -39,6 +39,7 @@ void board_hear(struct rn_dispatch_queue *q) {
   const uint64_t now_ns = dispatch_now(q->d), at_ns = atomic_load(&q->board->served_ns);
   const uint64_t served_ns = at_ns < now_ns ? at_ns : now_ns; /* another lcore's clock is ahead */
   q->alive_ns = served_ns > q->alive_ns ? served_ns : q->alive_ns;
+  rn_board_recall(q->board, &q->overload);
 }
 
 void board_tell(struct rn_dispatch_queue *q) {

@@ -204,9 +204,9 @@ void rn_dispatch_passed(struct rn_post *post) {
  * slot. */
 static void yield_once(struct rn_post *post, uint64_t turn_ns) {
   const uint64_t now_ns = dispatch_now(post->queue->d);
-  if (turn_ns <= now_ns || now_ns < post->yielded_ns)
+  if (turn_ns < RN_TURN_HOPELESS_NS || now_ns < post->yielded_ns)
     return;
-  post->yielded_ns = turn_ns;
+  post->yielded_ns = turn_ns - RN_TURN_HOPELESS_NS;
   post->room = 0;
   post->queue->jobs.moved_ns = now_ns;
 }

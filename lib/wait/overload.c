@@ -13,12 +13,12 @@ static struct rn_abandoned with_age(struct rn_abandoned a, uint64_t age_ns) {
 static struct rn_abandoned lately(const struct rn_overload *o, uint64_t now_ns) {
   const struct rn_abandoned both =
       with_age(with_age(o->abandoned[0], o->abandoned[1].least_ns), o->abandoned[1].most_ns);
-  return now_ns - o->period_ns < both.most_ns * 2 * PERIOD_AGES ? both : (struct rn_abandoned){ 0 };
+  return now_ns < o->period_ns + both.most_ns * 2 * PERIOD_AGES ? both : (struct rn_abandoned){ 0 };
 }
 
 static void note_abandoned(struct rn_overload *o, uint64_t age_ns, uint64_t now_ns) {
   const uint64_t length_ns = lately(o, now_ns).most_ns * PERIOD_AGES;
-  if (now_ns - o->period_ns >= length_ns) {
+  if (length_ns == 0 || now_ns >= o->period_ns + length_ns) {
     o->abandoned[1] = length_ns != 0 ? o->abandoned[0] : (struct rn_abandoned){ 0 };
     o->abandoned[0] = (struct rn_abandoned){ 0 };
     o->period_ns = now_ns;

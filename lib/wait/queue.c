@@ -218,8 +218,8 @@ struct rn_queue_entry *rn_queue_choose(struct rn_queue *q, const struct rn_overl
       continue;
     }
     if (w->state == PASSED) {
-      const uint64_t turn_ns = w->since_ns > q->served_ns ? w->since_ns : q->served_ns;
-      w->turn_ns = rn_overload_prospect(o, w, now_ns) == RN_FITS_NOTHING ? w->end_ns : turn_ns;
+      const bool is_hopeless = rn_overload_prospect(o, w, now_ns) == RN_FITS_NOTHING;
+      w->turn_ns = w->end_ns | (is_hopeless ? RN_TURN_HOPELESS_NS : 0);
       return w;
     }
     struct rn_queue_entry *chosen = use_turn(q, o, w);

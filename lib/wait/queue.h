@@ -77,8 +77,11 @@ void rn_queue_join_at(struct rn_queue *q, struct rn_queue_entry *w, uint64_t tur
 /* w gives up or is refused. Its caller keeps its turn. */
 void rn_queue_leave(struct rn_queue_entry *w);
 
-/* The call that gets the next free slot; NULL: none may. If it lacks time even for a quick job,
- * its turn_ns lies in the future: the calls of other queues go first. */
+/* Added to the turn of a call that lacks time even for a quick job. */
+#define RN_TURN_HOPELESS_NS (UINT64_C(1) << 63)
+
+/* The call that gets the next free slot; NULL: none may. If it was passed over, its turn_ns is the
+ * end of its time: the calls that are in turn in other queues go first. */
 struct rn_queue_entry *rn_queue_choose(struct rn_queue *q, const struct rn_overload *o);
 /* w, which was just chosen, leaves for its slot. Its caller has had its turn. */
 void rn_queue_serve(struct rn_queue_entry *w);

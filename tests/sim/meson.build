@@ -59,7 +59,7 @@ endforeach
 # Queues, places and overload.
 sim_wait = executable('test_wait', 'test_wait.c', 'wait/director.c', 'wait/worker.c', 'wait/world.c', 'seeds.c', include_directories: inc,
   dependencies: [wait_dep, balance_dep, sys_dep, dep_m], c_args: sim_args)
-foreach name : ['ideal', 'short', 'goodput', 'surge', 'batch', 'calm', 'hits', 'database', 'spared', 'troubles']
+foreach name : ['ideal', 'short', 'goodput', 'surge', 'batch', 'calm', 'hits', 'database', 'spared', 'sparse', 'troubles']
   test('sim_wait_' + name, sim_wait, args: ['--scenario', name], suite: 'sim', timeout: 300)
 endforeach
 test('sim_wait_large', sim_wait, args: ['--scenario', 'large', '--seeds', '3'], suite: 'sim', timeout: 300)

@@ -10,7 +10,8 @@
 
 static const char usage[] =
     "usage: test_wait [--scenario NAME] [--seed N | --seeds COUNT]\n"
-    "Scenarios: ideal, goodput, tail, surge, batch, short, calm, hits, spared, troubles, large.\n"
+    "Scenarios: ideal, goodput, tail, surge, batch, short, calm, hits, spared, troubles, large,\n"
+    "sparse.\n"
     "One seed prints all its figures.\n"
     "example: test_wait --scenario goodput --seed 1\n";
 
@@ -376,6 +377,27 @@ static void large(struct plan p) {
         o.overtaken);
 }
 
+/* Few slots and many lcores, so that an lcore has a call or two, and seldom sees an answer. */
+static void sparse(struct plan p) {
+  p.jobs = JOBS_UNIFORM;
+  p.job_ns = 300 * MS;
+  p.clients = 1000;
+  for (uint32_t i = 0; i < 3 * 3 * 2 * 2; i++) {
+    p.directors = (uint32_t[]){ 0, 1, 3 }[i % 3];
+    p.workers = p.directors > 0 ? 6 : 1;
+    p.places = 6 / p.workers;
+    p.director_lcores = (uint32_t[]){ 1, 16, LCORES_MAX }[i / 3 % 3];
+    p.worker_lcores = p.directors > 0 ? 4 : p.director_lcores;
+    p.deadline_ns = 4 * p.job_ns;
+    p.is_silent = i / 9 % 2 == 1;
+    p.phases[0] = p.phases[1] =
+        (struct phase){ .lasts_ns = 100 * p.job_ns, .load = i < 18 ? 1.2 : 2 };
+    const struct outcome o = world_run(&p);
+    judge(&p, o.of[1].goodput >= 0.9, "goodput %.0f %% at a load of %g", 100 * o.of[1].goodput,
+          p.phases[0].load);
+  }
+}
+
 static void make_up(struct plan *p, struct rn_rng *r) {
   p->directors = between(r, 0, DIRECTORS_MAX);
   p->director_lcores = between(r, 1, between(r, 0, 9) == 0 ? LCORES_MAX : 3);
@@ -436,7 +458,8 @@ int main(int argc, char **argv) {
                     { "batch", batch, 3 },        { "calm", calm, 30 },
                     { "hits", hits, 4 },          { "spared", spared, 40 },
                     { "tail", tail, 4 },          { "troubles", troubles, 1500 },
-                    { "database", database, 12 }, { "large", large, 40 } };
+                    { "database", database, 12 }, { "large", large, 40 },
+                    { "sparse", sparse, 4 } };
   uint32_t played = 0;
   struct seeds asked;
   if (!seeds_asked_for(argc, argv, usage, 0, &asked))
