@@ -102,6 +102,7 @@ void rn_quic_stream_expect(struct rn_quic_stream *s, uint8_t *at, size_t room) {
 
 void rn_quic_stream_nudge(struct rn_quic_stream *s) { CHECK(s->open); }
 void rn_quic_stream_keep_whole(struct rn_quic_stream *s) { (void)s; }
+void rn_quic_conn_ack(struct rn_quic_conn *c) { (void)c; }
 
 void rn_quic_stream_consume_conn(struct rn_quic_stream *s, size_t n) {
   CHECK(s->open && n <= s->in.len - s->conn_credited);
