@@ -1,5 +1,6 @@
 /* cluster/balance/budget.h: limits the retries and hedges of a route. Without such a limit, retries
- * would make an overload worse. One lcore owns each object; time is an argument.
+ * would make an overload worse. One lcore owns each object; time is an argument. The objects of
+ * several lcores act as one if they have the same rn_budget_shared.
  *
  * A try beyond the first takes a token. The last RN_BUDGET_SLICES slices of time count, the present
  * one included; together they are window_ns long. There is a token while, in these slices,
@@ -8,6 +9,7 @@
  *
  * The reserve is for routes with few calls, and for the first failure after a quiet time. */
 #pragma once
+#include <stdatomic.h>
 #include <stdint.h>
 
 #define RN_BUDGET_SLICES 10u
@@ -18,12 +20,19 @@ struct rn_budget_config {
   uint64_t window_ns; /* at least RN_BUDGET_SLICES */
 };
 
+/* All zeros at first. A word has the number of its slice in the upper half, and a count. */
+struct rn_budget_shared {
+  _Atomic uint64_t first[RN_BUDGET_SLICES], extra[RN_BUDGET_SLICES];
+};
+
 struct rn_budget {
   struct rn_budget_config cfg;
   uint64_t slice;          /* the present one, counted from time 0 */
   uint64_t firsts, extras; /* sums over the slices */
   uint32_t first[RN_BUDGET_SLICES], extra[RN_BUDGET_SLICES];
-  uint64_t refused; /* tries that did not get a token */
+  uint64_t refused;                /* tries that did not get a token */
+  struct rn_budget_shared *shared; /* NULL: none. The owner may set it after rn_budget_init */
+  uint32_t untold;                 /* first tries that `shared` does not have yet */
 };
 
 /* Defaults: 10 % and 10 tries in 10 s. */

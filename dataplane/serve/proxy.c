@@ -421,8 +421,12 @@ static size_t places_bytes(const struct rn_topo *t) {
       t->lcore_count, t->config.director.enabled ? RN_DIRECTOR_PLACES * RN_LOAD_SLOTS_MAX : 0));
 }
 
-static size_t boards_at(const struct rn_topo *t) {
+static size_t budgets_at(const struct rn_topo *t) {
   return places_bytes(t) + rn_round64(sizeof(struct rn_outcome_log));
+}
+
+static size_t boards_at(const struct rn_topo *t) {
+  return budgets_at(t) + rn_round64(RN_DIRECTOR_PLACES * sizeof(struct rn_budget_shared));
 }
 
 /* ---- routes ---- */
@@ -489,6 +493,7 @@ static void begin_route(struct rn_proxy *f, uint32_t place, const struct rn_conf
   rn_bal_name_seed(r->bal, f->name_seed);
   int err = rn_budget_init(&r->budget, &budget);
   RN_ASSERT(err == RN_OK);
+  r->budget.shared = f->budgets != NULL ? &f->budgets[place] : NULL;
 }
 
 /* Keeps the learnt delay of hedges, unless another percentile is wanted. */
@@ -544,6 +549,8 @@ int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director
                           .slots = (struct slot *)(void *)(base + l.slots),
                           .free_first = UINT32_MAX,
                           .free_last = UINT32_MAX };
+  if (shared != NULL && env->topo->lcore_count > 1)
+    f->budgets = (void *)((uint8_t *)shared + budgets_at(env->topo));
   rn_worker_meters_init(&f->meters, &env->page->workers);
   rn_outcomes_init(&f->outcomes,
                    shared != NULL ? (void *)((uint8_t *)shared + places_bytes(env->topo)) : NULL,

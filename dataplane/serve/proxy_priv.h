@@ -41,7 +41,8 @@ struct rn_proxy {
   struct rn_forward *forward;
   struct rn_dispatch *dispatch;            /* the forwarder's */
   struct route routes[RN_DIRECTOR_PLACES]; /* by their places at the director */
-  struct rn_hedge *hedges; /* of each route; used where a percentile is configured */
+  struct rn_hedge *hedges;          /* of each route; used where a percentile is configured */
+  struct rn_budget_shared *budgets; /* of each route; NULL: there is one lcore */
   struct slot *slots;
   uint32_t free_first, free_last, fresh; /* UINT32_MAX: none */
   uint32_t seats_used;

@@ -114,12 +114,32 @@ static void behaves_like_a_count_of_the_last_ten_slices(void **state) {
   assert_true(taken > 1000 && refused > 1000);
 }
 
+static void sixty_four_lcores_have_one_budget(void **state) {
+  (void)state;
+  static struct rn_budget_shared shared;
+  static struct rn_budget lcores[64];
+  for (uint32_t i = 0; i < 64; i++) {
+    lcores[i] = budget(10, 7);
+    lcores[i].shared = &shared;
+  }
+  for (uint32_t i = 0; i < 200; i++)
+    rn_budget_first(&lcores[i % 64], SECOND);
+  assert_int_equal(take_all(&lcores[5], 2 * SECOND), 27);
+  assert_int_equal(take_all(&lcores[6], 2 * SECOND - 1), 0);
+  assert_int_equal(take_all(&lcores[7], 10 * SECOND), 0);
+  assert_int_equal(take_all(&lcores[8], 12 * SECOND), 7);
+  for (uint32_t i = 0; i < 640000; i++)
+    rn_budget_first(&lcores[i % 64], 30 * SECOND);
+  assert_in_range(take_all(&lcores[9], 30 * SECOND), 56000, 64007);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(nonsense_is_refused),
     cmocka_unit_test(a_tenth_of_the_calls_and_the_reserve_can_be_tried_again),
     cmocka_unit_test(the_reserve_is_there_without_calls_and_comes_back),
     cmocka_unit_test(old_calls_count_no_more),
+    cmocka_unit_test(sixty_four_lcores_have_one_budget),
     cmocka_unit_test(time_that_goes_back_changes_nothing),
     cmocka_unit_test(behaves_like_a_count_of_the_last_ten_slices),
   };
