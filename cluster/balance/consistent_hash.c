@@ -13,8 +13,10 @@
 
 #define PROBES 12u
 /* pick_bounded skips this many overloaded workers, and then takes the least loaded worker. */
-#define PASSES 8u
-#define PLACE  (~(uint64_t)0xffff) /* a point's place; the other bits: the worker's index */
+#define PASSES    8u
+#define SAMPLED   64U
+#define FEW_CALLS 4U                  /* for each worker */
+#define PLACE     (~(uint64_t)0xffff) /* a point's place; the other bits: the worker's index */
 
 static uint64_t mix(uint64_t z) {
   z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9u;
@@ -90,12 +92,26 @@ static void changed(struct rn_bal *b) {
 }
 
 /* The most calls that a worker may have, the new one included: 5/4 of the mean, rounded up, for
- * count workers with open_count calls. These are the calls of this lcore: when each lcore keeps to
- * the bound, so do all together. */
+ * count workers with open_count calls. */
 static uint64_t most_open(uint64_t open_count, uint32_t count) {
   return (5 * (open_count + 1) + 4 * (uint64_t)count - 1) / (4 * (uint64_t)count);
 }
 
+static uint32_t open_at(const struct rn_bal *b, uint32_t idx, bool of_node) {
+  return of_node ? load_of(b, idx) : b->items[idx].open_count;
+}
+
+/* The bound for the calls of all lcores. The mean is that of at most SAMPLED workers. */
+static uint64_t most_of_node(const struct rn_bal *b, const struct rn_bal_set *set) {
+  const uint32_t count = set->count < SAMPLED ? set->count : SAMPLED;
+  uint64_t open_count = 0;
+  for (uint32_t i = 0; i < count; i++)
+    open_count += load_of(b, set->at[i]);
+  return most_open(open_count * set->count / count, set->count);
+}
+
+/* When each lcore keeps to the bound, so do all together, except for the rounding. That matters
+ * while an lcore has few calls, so it then goes by the calls of the node. */
 static uint32_t pick_bounded(struct rn_bal *b, const struct rn_bal_set *set,
                              const struct rn_bal_ask *ask) {
   struct ring r = ring_of(b, set);
@@ -107,18 +123,21 @@ static uint32_t pick_bounded(struct rn_bal *b, const struct rn_bal_set *set,
       open_count += b->items[set->at[i]].open_count;
   uint64_t most = most_open(open_count, set->count);
   uint32_t idx = owner(&r, set, ask->affinity);
-  if (b->items[idx].open_count < most)
+  const bool of_node = b->load->lcores > 1 && open_count < (uint64_t)FEW_CALLS * set->count;
+  if (of_node && load_of(b, idx) >= most)
+    most = most_of_node(b, set);
+  if (open_at(b, idx, of_node) < most)
     return idx;
   struct rn_bal_set left = *set;
   for (uint32_t i = 0; i < PASSES && left.count > 1; i++) {
     left.bits[idx / 64] &= ~((uint64_t)1 << (idx % 64));
     left.count--;
     idx = owner(&r, &left, ask->affinity);
-    if (b->items[idx].open_count < most)
+    if (open_at(b, idx, of_node) < most)
       return idx;
   }
   for (uint32_t i = 0; i < set->count; i++)
-    if (b->items[set->at[i]].open_count < b->items[idx].open_count)
+    if (open_at(b, set->at[i], of_node) < open_at(b, idx, of_node))
       idx = set->at[i];
   return idx;
 }

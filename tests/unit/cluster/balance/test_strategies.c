@@ -523,6 +523,24 @@ static void the_bounded_one_never_goes_above_the_bound(void **state) {
   }
 }
 
+static void the_bound_holds_with_one_call_on_each_lcore(void **state) {
+  (void)state;
+  struct rn_bal_config cfg = rn_bal_defaults(&rn_bal_consistent_hash_bounded);
+  void *shared = some_sums(16, SOME_SLOTS);
+  static struct some s[16];
+  struct rn_bal_ticket t;
+  struct rn_bal_ask ask = { .affinity = 7 };
+  uint32_t counts[4] = { 0 };
+  for (uint32_t i = 0; i < 16; i++) {
+    some_on(&s[i], shared, 16, i, &cfg, i);
+    some_adopt(&s[i], 4, 0, NULL);
+    assert_true(++counts[some_pick(&s[i], &ask, &t)] <= 5);
+  }
+  for (uint32_t i = 0; i < 16; i++)
+    some_end(&s[i]);
+  free(shared);
+}
+
 static void bounded_equals_consistent_hash_without_overload(void **state) {
   (void)state;
   static uint16_t a[KEYS], b[KEYS];
@@ -569,6 +587,7 @@ int main(void) {
     cmocka_unit_test(consistent_hash_moves_only_the_share_of_a_lost_worker),
     cmocka_unit_test(consistent_hash_treats_the_ejected_and_tried_as_gone),
     cmocka_unit_test(the_bounded_one_never_goes_above_the_bound),
+    cmocka_unit_test(the_bound_holds_with_one_call_on_each_lcore),
     cmocka_unit_test(bounded_equals_consistent_hash_without_overload),
     cmocka_unit_test(each_strategy_has_its_place_and_its_name),
   };
