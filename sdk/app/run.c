@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #include "app/worker.h"
 #include "attach/trial.h"
@@ -17,6 +18,10 @@
 #define LOOK_NS       (4 * RN_NS_PER_MS) /* how often a busy worker handles other events */
 #define SPIN_NS       UINT64_C(20000)    /* the default of spin_us */
 #define SPINS_IN_VAIN 8u                 /* in a row, before the worker spins less often */
+
+#define THREAD_DESCRIPTORS 5U
+#define LCORE_DESCRIPTORS  128U /* two for each lcore of the largest node */
+#define OWN_DESCRIPTORS    256U /* for the program, and for threads that are attaching */
 
 /* --- signals --- */
 
@@ -200,8 +205,27 @@ static uint32_t start_threads(struct rpcnet_app *app) {
   return app->worker_count;
 }
 
+/* Many threads that attach at once would take each other's descriptors, and few would succeed. So
+ * the soft limit is raised if it is too low. False: the hard limit is too low as well. */
+static bool has_descriptors(const struct rpcnet_app *app) {
+  const rlim_t threads = (rlim_t)THREAD_DESCRIPTORS * app->options.threads;
+  const rlim_t wanted = threads + LCORE_DESCRIPTORS + OWN_DESCRIPTORS;
+  struct rlimit files;
+  if (app->options.threads == 1 || getrlimit(RLIMIT_NOFILE, &files) != 0 ||
+      files.rlim_cur >= wanted)
+    return true;
+  files.rlim_cur = wanted < files.rlim_max ? wanted : files.rlim_max;
+  if (setrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur > threads)
+    return true;
+  fprintf(stderr, "%s: %u threads take %ju descriptors, and the limit is %ju; raise ulimit -n\n",
+          app->name, app->options.threads, (uintmax_t)threads, (uintmax_t)files.rlim_cur);
+  return false;
+}
+
 static int run(struct rpcnet_app *app) {
   int status = 0;
+  if (!has_descriptors(app))
+    return 1;
   app->started = true;
   take_signals(app);
   if (start_threads(app) < app->options.threads) {
