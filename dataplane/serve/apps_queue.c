@@ -1,6 +1,7 @@
 /* dataplane/serve/apps_queue.c: carries out what wait/admission.h decides: calls wait, start or are
  * refused, and claims are granted. An attachment is a thread there. */
 #include "dataplane/serve/apps_priv.h"
+#include "quic/liveness.h"
 #include "util/err.h"
 #include "wire/rpc.h"
 
@@ -278,6 +279,11 @@ static uint64_t rtt_ns(void *ctx, const struct rn_entry *e) {
   return rn_quic_conn_rtt_ns(rn_call_conn(call_at(e)->rpc));
 }
 
+static uint64_t least_rtt_ns(void *ctx, const struct rn_entry *e) {
+  (void)ctx;
+  return rn_quic_conn_least_rtt_ns(rn_call_conn(call_at(e)->rpc));
+}
+
 /* Half of the ring stays free for the items and cancellations of the calls that have begun. */
 static bool keeps_up(void *ctx, uint32_t thread) {
   struct apps *a = ctx;
@@ -318,6 +324,7 @@ void apps_queue_init(struct apps *a, void *shared) {
                                                .grant = on_grant,
                                                .end = on_end,
                                                .rtt_ns = rtt_ns,
+                                               .least_rtt_ns = least_rtt_ns,
                                                .keeps_up = keeps_up,
                                                .sleeps = sleeps,
                                                .has_many = has_many,

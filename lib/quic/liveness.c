@@ -38,6 +38,11 @@ uint64_t rn_quic_conn_min_rtt_ns(struct rn_quic_conn *c) {
   return f->rtt_ns > info.min_rtt ? f->rtt_ns : info.min_rtt;
 }
 
+uint64_t rn_quic_conn_least_rtt_ns(const struct rn_quic_conn *c) {
+  ngtcp2_conn_info info;
+  return conn_info(c, &info) && info.min_rtt != UINT64_MAX ? info.min_rtt : 0;
+}
+
 uint64_t rn_quic_stream_credit_end(const struct rn_quic_stream *s) {
   const ngtcp2_strm *strm =
       s->conn->ng != NULL && !s->brief ? ngtcp2_conn_find_stream(s->conn->ng, s->id) : NULL;

@@ -23,6 +23,8 @@ struct rn_quic_floor {
  * when a longer one has been seen for a whole second of calls to this function: the route may have
  * changed. */
 uint64_t rn_quic_conn_min_rtt_ns(struct rn_quic_conn *c);
+/* The same, but it never rises. */
+uint64_t rn_quic_conn_least_rtt_ns(const struct rn_quic_conn *c);
 
 /* The limit that the peer's credit sets to the bytes of s; 0: not known. It grows while the peer
  * reads, and with each rn_quic_stream_nudge of the peer. */

@@ -180,13 +180,19 @@ static uint64_t moves_until_ns(const struct rn_wait_method *m) {
   return m->freed_ns + BACKLOG_NS + 2 * m->overload.job_ns;
 }
 
+static bool outlasts_least_trips(const struct rn_admission *a, const struct rn_entry *e,
+                                 uint64_t job_ns) {
+  return job_ns > BACKLOG_TRIPS * TRIP_MORE_NS && a->p.ops->least_rtt_ns != NULL &&
+         job_ns > BACKLOG_TRIPS * (a->p.ops->least_rtt_ns(a->p.ctx, e) + TRIP_MORE_NS);
+}
+
 /* How many calls of e's dispatcher may wait here: what the method finishes in two round trips. */
 static uint32_t backlog_most(const struct rn_admission *a, const struct rn_entry *e) {
   struct rn_wait_method *m = e->method;
   const uint64_t trip_ns = a->p.ops->rtt_ns(a->p.ctx, e) + TRIP_MORE_NS;
   const uint64_t job_ns = m->overload.job_ns + 1;
   if (m->freed_ns == 0 || m->limit.most != 0 || job_ns > BACKLOG_TRIPS * trip_ns ||
-      admission_now(a) >= moves_until_ns(m))
+      admission_now(a) >= moves_until_ns(m) || outlasts_least_trips(a, e, job_ns))
     return 0;
   const uint64_t most = (2 * trip_ns * admission_size(a, m).slots + job_ns - 1) / job_ns;
   return most < UINT32_MAX ? (uint32_t)most : UINT32_MAX;

@@ -110,6 +110,9 @@ struct rn_admission_ops {
   void (*end)(void *ctx, struct rn_entry *e, enum rn_verdict why);
   /* The round-trip time to e's client. */
   uint64_t (*rtt_ns)(void *ctx, const struct rn_entry *e);
+  /* The least one so far. The mean of a quiet connection is mostly that of delayed
+   * acknowledgements. NULL: the same as rtt_ns. */
+  uint64_t (*least_rtt_ns)(void *ctx, const struct rn_entry *e);
   /* Whether a thread with at least `easy` open calls keeps up with reading them. */
   bool (*keeps_up)(void *ctx, uint32_t thread);
   /* Only `left` more calls can be opened. Whether e's client has that many streams already. */

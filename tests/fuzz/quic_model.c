@@ -163,6 +163,7 @@ uint64_t rn_quic_conn_min_rtt_ns(struct rn_quic_conn *c) {
 uint64_t rn_quic_conn_rtt_ns(const struct rn_quic_conn *c) {
   return rn_quic_conn_min_rtt_ns((struct rn_quic_conn *)c);
 }
+uint64_t rn_quic_conn_least_rtt_ns(const struct rn_quic_conn *c) { return rn_quic_conn_rtt_ns(c); }
 uint64_t rn_quic_conn_moved_bytes(const struct rn_quic_conn *c) {
   (void)c;
   return 0;

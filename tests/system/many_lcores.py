@@ -132,6 +132,35 @@ def requests_of_any_size_pass_the_smaller_rings(world):
 
 
 @long_case
+def many_threads_get_their_descriptors_or_are_told(world):
+    with Fleet(world) as fleet:
+        node = fleet.add_worker(lcores={"count": 16})
+        node.start()
+        refused = fleet.serve(node, "prlimit", "--nofile=1024", *SERVICE[2:], "250", "0")
+        refused.awaits("250 threads take 1250 descriptors, and the limit is 1024")
+        raised = fleet.serve(node, "prlimit", "--nofile=1024:4096", *SERVICE[2:], "250", "0")
+        until(lambda: serving(node) == 250, PATIENCE_S, lambda: f"250 threads serve: {raised.log()[-300:]}", 0.5)
+
+
+@long_case
+def direct_callers_do_not_starve_a_director(world):
+    with Fleet(world) as fleet:
+        director = fleet.add_director(lcores={"count": 16})
+        worker = fleet.add_worker(*SERVICE, "4", "4")
+        fleet.start("Busy.nap")
+        place = world.place()
+
+        def calls_at(node):
+            return json.loads(place.run(BENCH, "throughput", node.addr, "--method", "Busy.nap", "--payload", 100, "--connections", 16,
+                                        "--outstanding", 1, "--duration", 5, "--timeout", 60, "--spin", 0, "--quiet", "--json"))["calls"]
+
+        with ThreadPoolExecutor() as pool:
+            forwarded, direct = pool.map(calls_at, (director, worker))
+        check(2 * forwarded > direct, f"{forwarded} forwarded calls beside {direct} direct ones")
+        return f"{forwarded} forwarded calls beside {direct} direct ones"
+
+
+@long_case
 def a_call_that_waits_for_a_slot_costs_at_most_four_wake_ups(world):
     with Fleet(world) as fleet:
         node = fleet.add_worker(*SERVICE, "4", "4", lcores={"count": 16}, port={"driver": "udp"})

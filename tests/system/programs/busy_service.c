@@ -33,8 +33,9 @@ static void job(struct rpcnet_call *c, const void *params, size_t len) {
   rpcnet_call_replyf(c, "done by %d", getpid());
 }
 
+/* 100 bytes make it a long one. */
 static void nap(struct rpcnet_call *c, const void *params, size_t len) {
-  usleep(5000);
+  usleep(len == 100 ? 75000 + (useconds_t)(random() % 50000) : 5000);
   rpcnet_call_reply(c, params, len);
 }
 
