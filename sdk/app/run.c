@@ -215,11 +215,13 @@ static bool has_descriptors(const struct rpcnet_app *app) {
       files.rlim_cur >= wanted)
     return true;
   files.rlim_cur = wanted < files.rlim_max ? wanted : files.rlim_max;
-  if (setrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur > threads)
-    return true;
-  fprintf(stderr, "%s: %u threads take %ju descriptors, and the limit is %ju; raise ulimit -n\n",
-          app->name, app->options.threads, (uintmax_t)threads, (uintmax_t)files.rlim_cur);
-  return false;
+  (void)setrlimit(RLIMIT_NOFILE, &files);
+  if (files.rlim_cur < threads + LCORE_DESCRIPTORS)
+    fprintf(stderr,
+            "%s: %u threads take %ju descriptors, and the limit is %ju. The process also takes two "
+            "for each lcore; raise ulimit -n\n",
+            app->name, app->options.threads, (uintmax_t)threads, (uintmax_t)files.rlim_cur);
+  return files.rlim_cur > threads;
 }
 
 static int run(struct rpcnet_app *app) {
