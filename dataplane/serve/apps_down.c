@@ -67,8 +67,8 @@ static void drop_params(struct app_call *c) {
  * ring, where the library would have to gather pieces on its heap.
  *
  * It takes at most half of the ring, so that the lcore can write the next request while a handler
- * reads one. The call waits for that much room only directly behind another such call. Shorter messages could
- * otherwise take the room again and again. */
+ * reads one. The call waits for that much room only directly behind another such call. Shorter
+ * messages could otherwise take the room again and again. */
 static __attribute__((noinline)) bool is_lent(const struct attached *app, size_t bytes) {
   return sizeof(struct rn_attach_head) + bytes <= app->down.bytes_cap / 2 &&
          (app->last_lent == app->sent ||

@@ -415,20 +415,6 @@ size_t rn_proxy_footprint(const struct rn_topo *t) {
   return t->config.director.enabled ? layout_of(t).total : 0;
 }
 
-/* For max_per_worker: a count for each route and worker. */
-static size_t places_bytes(const struct rn_topo *t) {
-  return rn_round64(rn_slots_shared_bytes(
-      t->lcore_count, t->config.director.enabled ? RN_DIRECTOR_PLACES * RN_LOAD_SLOTS_MAX : 0));
-}
-
-static size_t budgets_at(const struct rn_topo *t) {
-  return places_bytes(t) + rn_round64(sizeof(struct rn_outcome_log));
-}
-
-static size_t boards_at(const struct rn_topo *t) {
-  return budgets_at(t) + rn_round64(RN_DIRECTOR_PLACES * sizeof(struct rn_budget_shared));
-}
-
 /* ---- routes ---- */
 
 /* The workers of a route; NULL: they are not known yet, or the route forwards no calls. */

@@ -1,10 +1,11 @@
-/* dataplane/serve/proxy_priv.h: the state of proxy.c, and the slots of its tries. */
+/* dataplane/serve/proxy_priv.h: the state of proxy.c, its shared memory and the slots of its tries. */
 #pragma once
 #include "cluster/balance/budget.h"
 #include "cluster/balance/hedge.h"
 #include "dataplane/serve/leavers.h"
 #include "dataplane/serve/proxy.h"
 #include "dataplane/serve/worker_meters.h"
+#include "util/layout.h"
 
 #define SEAT_BITS 20u
 #define SLOT_MASK ((1u << SEAT_BITS) - 1)
@@ -95,4 +96,20 @@ static inline void slot_give(struct rn_proxy *f, uint32_t number) {
 static inline const struct slot *slot_of(const struct rn_proxy *f, uint32_t number) {
   const struct slot *s = &f->slots[number & SLOT_MASK];
   return (number ^ s->used << SEAT_BITS) >> SEAT_BITS == 0 ? s : NULL;
+}
+
+/* ---- the memory that the lcores share ---- */
+
+/* For max_per_worker: a count for each route and worker. */
+static inline size_t places_bytes(const struct rn_topo *t) {
+  return rn_round64(rn_slots_shared_bytes(
+      t->lcore_count, t->config.director.enabled ? RN_DIRECTOR_PLACES * RN_LOAD_SLOTS_MAX : 0));
+}
+
+static inline size_t budgets_at(const struct rn_topo *t) {
+  return places_bytes(t) + rn_round64(sizeof(struct rn_outcome_log));
+}
+
+static inline size_t boards_at(const struct rn_topo *t) {
+  return budgets_at(t) + rn_round64(RN_DIRECTOR_PLACES * sizeof(struct rn_budget_shared));
 }
