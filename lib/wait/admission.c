@@ -397,6 +397,8 @@ static void serve(struct rn_admission *a, struct rn_entry *e) {
   struct rn_wait_method *m = e->method;
   const uint64_t now_ns = admission_now(a);
   rn_queue_serve(&e->w);
+  if (a->slots.p.lcores > 1)
+    rn_slots_served(&a->slots, (uint16_t)m->name_hash, now_ns);
   waits_no_more(a, e);
   if (!e->is_claim) {
     placed(a, e);
@@ -426,6 +428,8 @@ static bool refill_backlog(struct rn_admission *a, struct rn_wait_method *m) {
 
 /* Handles one entry of the method. False: all of them have to wait. */
 static bool feed_method(struct rn_admission *a, struct rn_wait_method *m) {
+  if (a->slots.p.lcores > 1)
+    m->queue.rival_ns = rn_slots_rival_ns(&a->slots, (uint16_t)m->name_hash);
   struct rn_queue_entry *w = rn_queue_choose(&m->queue, &m->overload);
   if ((m->limit.most != 0 || a->on_trial.count != 0 || !rn_list_empty(&m->queue.held)) &&
       !rn_timer_is_set(&a->look))

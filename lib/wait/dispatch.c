@@ -425,6 +425,9 @@ static bool is_unserved(const struct rn_dispatch_queue *q, const struct rn_dispa
 /* Starts, moves or refuses the queue's next job. False: all have to wait. */
 static bool step(struct rn_dispatch_queue *q) {
   struct rn_dispatch *d = q->d;
+  const bool has_rivals = q->is_counted && d->slots.p.lcores > 1;
+  if (has_rivals)
+    q->jobs.rival_ns = rn_slots_rival_ns(&d->slots, (uint16_t)q->id);
   struct rn_queue_entry *w = rn_queue_choose(&q->jobs, &q->overload);
   if (q->board != NULL)
     board_show(q, w);
@@ -442,6 +445,8 @@ static bool step(struct rn_dispatch_queue *q) {
   const int err = d->p.ops->pick(d->p.ctx, job, &c);
   if (err == RN_OK) {
     rn_queue_serve(w);
+    if (has_rivals)
+      rn_slots_served(&d->slots, (uint16_t)q->id, now_ns);
     waits_no_more(d, job);
     q->alive_ns = now_ns;
     if (q->board != NULL)

@@ -204,6 +204,16 @@ static struct rn_queue_entry *use_turn(const struct rn_queue *q, const struct rn
   return newest;
 }
 
+/* A call that has outlived its estimated end shows that the estimate was wrong. */
+static uint64_t turn_of_passed(const struct rn_queue *q, const struct rn_overload *o,
+                               const struct rn_queue_entry *w) {
+  if (rn_overload_prospect(o, w, queue_now(q)) == RN_FITS_NOTHING)
+    return w->end_ns | (w->end_ns > queue_now(q) ? RN_TURN_HOPELESS_NS : 0);
+  if (q->rival_ns <= w->since_ns)
+    return w->end_ns;
+  return w->since_ns > q->served_ns ? w->since_ns : q->served_ns;
+}
+
 struct rn_queue_entry *rn_queue_choose(struct rn_queue *q, const struct rn_overload *o) {
   const uint64_t now_ns = queue_now(q);
   release_held(q);
@@ -218,8 +228,7 @@ struct rn_queue_entry *rn_queue_choose(struct rn_queue *q, const struct rn_overl
       continue;
     }
     if (w->state == PASSED) {
-      const bool is_hopeless = rn_overload_prospect(o, w, now_ns) == RN_FITS_NOTHING;
-      w->turn_ns = w->end_ns | (is_hopeless ? RN_TURN_HOPELESS_NS : 0);
+      w->turn_ns = turn_of_passed(q, o, w);
       return w;
     }
     struct rn_queue_entry *chosen = use_turn(q, o, w);

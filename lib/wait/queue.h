@@ -57,6 +57,7 @@ struct rn_queue {
   uint64_t served_ns;      /* when a call last got a slot */
   struct rn_caller served; /* whose call that was. The owner may set this too */
   uint64_t moved_ns;       /* the same time, or when its owner last saw another queue get one */
+  uint64_t rival_ns;       /* the owner sets it: when another method last got such a slot */
   uint64_t looked_ns;      /* at all held calls */
 };
 
@@ -81,7 +82,8 @@ void rn_queue_leave(struct rn_queue_entry *w);
 #define RN_TURN_HOPELESS_NS (UINT64_C(1) << 63)
 
 /* The call that gets the next free slot; NULL: none may. If it was passed over, its turn_ns is the
- * end of its time: the calls that are in turn in other queues go first. */
+ * end of its time: the calls that are in turn on other lcores go first. That does not hold beside
+ * a rival, which would then get all slots. */
 struct rn_queue_entry *rn_queue_choose(struct rn_queue *q, const struct rn_overload *o);
 /* w, which was just chosen, leaves for its slot. Its caller has had its turn. */
 void rn_queue_serve(struct rn_queue_entry *w);

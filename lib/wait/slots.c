@@ -92,7 +92,23 @@ bool rn_slots_sleep(struct rn_slots *p) {
 /* ---- marks ---- */
 
 static _Atomic uint64_t *mark_of(const struct rn_slots *p, uint32_t method) {
-  return (_Atomic uint64_t *)(void *)p->counts - MARKS + method % MARKS;
+  return (_Atomic uint64_t *)(void *)p->counts - MARKS + method % (MARKS - 1);
+}
+
+/* The last word has the method that was last served, and since when no other one was. */
+static _Atomic uint64_t *served_of(const struct rn_slots *p) {
+  return (_Atomic uint64_t *)(void *)p->counts - 1;
+}
+
+void rn_slots_served(struct rn_slots *p, uint16_t method, uint64_t now_ns) {
+  const uint64_t was = atomic_load(served_of(p));
+  if ((uint16_t)was != method)
+    atomic_store(served_of(p), (was != 0 ? now_ns >> 16 << 16 : 0) | method);
+}
+
+uint64_t rn_slots_rival_ns(const struct rn_slots *p, uint16_t method) {
+  const uint64_t served = atomic_load(served_of(p));
+  return served == 0 || (uint16_t)served == method ? served >> 16 << 16 : UINT64_MAX;
 }
 
 void rn_slots_mark(struct rn_slots *p, uint32_t method, uint32_t limit, uint64_t now_ns) {

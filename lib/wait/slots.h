@@ -148,5 +148,10 @@ void rn_slots_mark(struct rn_slots *p, uint32_t method, uint32_t limit, uint64_t
  * mark is of this lcore or of another method. */
 uint32_t rn_slots_marked(const struct rn_slots *p, uint32_t method, uint64_t since_ns);
 
+/* A call of the method with this hash has got a slot that it had waited for. */
+void rn_slots_served(struct rn_slots *p, uint16_t method, uint64_t now_ns);
+/* When that last happened for another method, or later. */
+uint64_t rn_slots_rival_ns(const struct rn_slots *p, uint16_t method);
+
 /* The lcore is about to sleep, and wants `wake` for its bell. False: a pass is needed first. */
 bool rn_slots_sleep(struct rn_slots *p);

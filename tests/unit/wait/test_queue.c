@@ -96,6 +96,29 @@ TEST(a_quick_call_keeps_its_turn_beside_jobs_that_outlast_its_deadline) {
   are_served_as("71");
 }
 
+TEST(a_passed_call_lets_other_lcores_go_first_but_not_other_methods) {
+  begin(100);
+  come("a", 0, 1000 * MS);
+  pass(600 * MS);
+  assert_int_equal(rn_queue_choose(&q, &times)->turn_ns, waiters[0].deadline_ns);
+  q.rival_ns = rn_wheel_now(&wheel);
+  assert_int_equal(rn_queue_choose(&q, &times)->turn_ns, waiters[0].since_ns);
+  pass(340 * MS);
+  assert_true(rn_queue_choose(&q, &times)->turn_ns >= RN_TURN_HOPELESS_NS);
+}
+
+TEST(a_call_that_outlives_the_least_patience_gives_no_grants_back) {
+  begin(100);
+  times.abandoned[0] = (struct rn_abandoned){ 1000 * MS, 10000 * MS };
+  times.period_ns = rn_wheel_now(&wheel);
+  come("a", 0, 0);
+  waiters[0].is_silent = true;
+  pass(950 * MS);
+  assert_true(rn_queue_choose(&q, &times)->turn_ns >= RN_TURN_HOPELESS_NS);
+  pass(100 * MS);
+  assert_true(rn_queue_choose(&q, &times)->turn_ns < rn_wheel_now(&wheel));
+}
+
 TEST(a_client_keeps_its_turn_if_a_call_gives_up) {
   begin(100);
   come("aba", 0, 0);

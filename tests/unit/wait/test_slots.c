@@ -33,6 +33,16 @@ static int setup(void **state) {
   return rn_slots_shared_bytes(LCORES, 1) > sizeof(shared);
 }
 
+TEST_WITH(an_lcore_learns_when_another_method_was_served_elsewhere, setup, NULL) {
+  rn_slots_served(&lcores[0], 7, 1U << 20U);
+  assert_int_equal(rn_slots_rival_ns(&lcores[1], 7), 0);
+  rn_slots_served(&lcores[2], 8, 2U << 20U);
+  assert_int_equal(rn_slots_rival_ns(&lcores[1], 7), UINT64_MAX);
+  rn_slots_served(&lcores[0], 7, 3U << 20U);
+  rn_slots_served(&lcores[0], 7, 4U << 20U);
+  assert_int_equal(rn_slots_rival_ns(&lcores[1], 7), 3U << 20U);
+}
+
 /* A pass for one call. */
 static bool is_placed(struct rn_slots *p, uint32_t most, uint64_t turn_ns) {
   rn_slots_begin(p);
