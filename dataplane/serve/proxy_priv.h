@@ -1,4 +1,4 @@
-/* dataplane/serve/proxy_priv.h: the state of proxy.c, its shared memory and the slots of its tries. */
+/* dataplane/serve/proxy_priv.h: the state of proxy.c, own and shared, and the slots of tries. */
 #pragma once
 #include "cluster/balance/budget.h"
 #include "cluster/balance/hedge.h"
@@ -111,5 +111,5 @@ static inline size_t budgets_at(const struct rn_topo *t) {
 }
 
 static inline size_t boards_at(const struct rn_topo *t) {
-  return budgets_at(t) + rn_round64(RN_DIRECTOR_PLACES * sizeof(struct rn_budget_shared));
+  return budgets_at(t) + rn_round64((size_t)RN_DIRECTOR_PLACES * sizeof(struct rn_budget_shared));
 }
