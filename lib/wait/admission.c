@@ -434,6 +434,10 @@ static bool feed_method(struct rn_admission *a, struct rn_wait_method *m) {
   if ((m->limit.most != 0 || a->on_trial.count != 0 || !rn_list_empty(&m->queue.held)) &&
       !rn_timer_is_set(&a->look))
     rn_wheel_set(a->p.wheel, &a->look, admission_now(a) + RN_QUEUE_LOOK_NS);
+  /* The turn of a call without hope holds only until its end. */
+  if (w != NULL && w->turn_ns >= RN_TURN_HOPELESS_NS &&
+      (!rn_timer_is_set(&a->look) || w->end_ns < a->look.tick * RN_WHEEL_TICK_NS))
+    rn_wheel_set(a->p.wheel, &a->look, w->end_ns);
   /* A call without time would only take the hidden slot of a call on another lcore. */
   if (w == NULL ||
       (w->turn_ns >= RN_TURN_HOPELESS_NS && m->running > 0 && rn_limit_is_for_all(&m->limit)))
