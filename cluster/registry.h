@@ -56,8 +56,7 @@ struct rn_registry_stats {
 /* Bytes needed, 64-byte aligned; 0 when a limit is out of range. */
 size_t rn_registry_footprint(const struct rn_registry_limits *lim);
 /* Formats mem, which stays the caller's, without routes. Versions of snapshots begin above
- * `version`: take one above all that an earlier run published. RN_OK or RN_ERR_INVAL. Nothing to
- * release. */
+ * `version`. RN_OK or RN_ERR_INVAL. Nothing to release. */
 int rn_registry_init(void *mem, const struct rn_registry_limits *lim, uint64_t version,
                      struct rn_registry **out);
 

@@ -98,9 +98,8 @@ struct rn_directory *rn_directory_new(struct rn_node *n, const struct rn_config_
   struct rn_directory *d = calloc(1, sizeof(*d));
   void *mem = aligned_alloc(64, rn_registry_footprint(&lim));
   int err = d != NULL && mem != NULL ? RN_OK : RN_ERR_SYS;
-  /* The wall clock makes our versions higher than those of earlier control processes. */
   if (err == RN_OK)
-    err = rn_registry_init(mem, &lim, rn_sys_wall_ns(), &d->registry);
+    err = rn_registry_init(mem, &lim, 0, &d->registry);
   if (err == RN_OK) {
     d->node = n;
     d->cfg = cfg;

@@ -80,20 +80,16 @@ static int bad(struct rn_director *d, struct place *p) {
   return RN_ERR_CORRUPT;
 }
 
-/* Versions can be compared only among snapshots for the same configuration. Those for the current
- * and the prepared configuration may come from different registries, and the prepared one may be
- * dropped. So the balancer gets a version number of ours. */
-static int adopt(struct rn_director *d, struct place *p, uint64_t *adopted) {
+/* The ring keeps snapshots in order, so the last one holds. Their versions may come from different
+ * registries, so the balancer gets a version number of ours. */
+static int adopt(struct rn_director *d, struct place *p) {
   struct rn_worker_set *next = (struct rn_worker_set *)(void *)p->snapshot[!p->current];
   p->got = 0;
-  if (p->version <= *adopted) /* older than ours: from a control process that is ending */
-    return RN_OK;
   next->version = ++d->version;
   const struct rn_worker_set *before = rn_worker_set(p->bal);
   if (rn_bal_adopt(p->bal, next) != RN_OK)
     return bad(d, p);
   rn_departures_note(&p->departures, before, next, rn_wheel_now(d->wheel));
-  *adopted = p->version;
   p->current = !p->current;
   d->stats.snapshots++;
   return RN_OK;
@@ -154,8 +150,7 @@ int rn_director_take(struct rn_director *d, const struct rn_msg_workers *m, cons
   p->got += (uint32_t)tail_bytes;
   if (p->got < m->bytes)
     return RN_OK;
-  return rn_worker_set_check(next, m->bytes) == RN_OK ? adopt(d, p, &p->adopted[m->next != 0])
-                                                      : bad(d, p);
+  return rn_worker_set_check(next, m->bytes) == RN_OK ? adopt(d, p) : bad(d, p);
 }
 
 /* ---- counters and invariants ---- */

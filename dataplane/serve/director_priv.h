@@ -34,7 +34,6 @@ struct place {
   uint32_t got;        /* bytes received of the next snapshot */
   uint32_t bytes;      /* of the next snapshot, in all */
   uint64_t version;    /* of the next snapshot */
-  uint64_t adopted[2]; /* the last version, by struct rn_msg_workers.next */
   struct rn_departures departures;
 };
 

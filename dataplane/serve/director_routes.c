@@ -97,7 +97,6 @@ static void open_place(struct rn_director *d, struct place *p, const struct rn_c
   p->cfg = *r;
   p->got = 0;
   memset(&p->departures, 0, sizeof(p->departures));
-  memset(p->adopted, 0, sizeof(p->adopted));
   int err = rn_bal_init(mem, RN_DIRECTOR_WORKERS, &balance, d->load,
                         d->seed + (uint64_t)(p - d->places), &p->bal);
   RN_ASSERT(err == RN_OK);

@@ -331,10 +331,10 @@ static void a_snapshot_counts_when_all_of_it_is_there_and_sound(void **state) {
   pool->count ^= 1;
   assert_int_equal(send_pool(1, pool, bytes, 1), RN_OK);
   assert_int_equal(rn_director_stats(director)->workers, 20);
-  /* An older snapshot, from a control process that has been replaced, is ignored. */
-  pool->version = 1;
-  assert_int_equal(send_pool(1, pool, bytes, 512), RN_OK);
-  assert_int_equal(rn_director_stats(director)->snapshots, 2);
+  /* After a reload, and in a new control process, the versions begin anew. */
+  version = 0;
+  workers(3);
+  assert_int_equal(rn_director_stats(director)->workers, 3);
 }
 
 /* A later piece names a larger size, so the pieces could overflow the snapshot's memory. */
