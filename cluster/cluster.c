@@ -202,10 +202,16 @@ int rn_cluster_configure(struct rn_cluster *c, const struct rn_cluster_config *c
   return RN_OK;
 }
 
-int rn_cluster_seed(struct rn_cluster *c, const struct rn_addr *addr) {
+static bool has_seed(const struct rn_cluster *c, const struct rn_addr *addr) {
   for (uint32_t i = 0; i < c->seed_count; i++)
     if (rn_addr_eq(&c->seeds[i], addr))
-      return RN_OK;
+      return true;
+  return false;
+}
+
+int rn_cluster_seed(struct rn_cluster *c, const struct rn_addr *addr) {
+  if (has_seed(c, addr))
+    return RN_OK;
   if (c->seed_count == RN_CLUSTER_SEEDS_MAX)
     return RN_ERR_LIMIT;
   c->seeds[c->seed_count++] = *addr;
@@ -213,6 +219,9 @@ int rn_cluster_seed(struct rn_cluster *c, const struct rn_addr *addr) {
 }
 
 void rn_cluster_set_seeds(struct rn_cluster *c, const struct rn_addr *addrs, uint32_t count) {
+  for (uint32_t i = 0; i < count; i++)
+    if (!has_seed(c, &addrs[i]))
+      c->seed_rounds = RN_CLUSTER_NEW_SEED_ROUNDS;
   c->seed_count = 0;
   for (uint32_t i = 0; i < count; i++)
     (void)rn_cluster_seed(c, &addrs[i]);

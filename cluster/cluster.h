@@ -143,7 +143,9 @@ int rn_cluster_configure(struct rn_cluster *c, const struct rn_cluster_config *c
 /* Adds a seed: an address that is pinged while no member is known there. It is pinged each round
  * while no other member is alive, else each tenth round. RN_OK or RN_ERR_LIMIT. */
 int rn_cluster_seed(struct rn_cluster *c, const struct rn_addr *addr);
-/* Replaces all seeds; count is at most RN_CLUSTER_SEEDS_MAX. Members that were found stay. */
+/* Replaces all seeds; count is at most RN_CLUSTER_SEEDS_MAX. Members that were found stay. If an
+ * address is new, seeds are pinged in each of the next rounds. */
+#define RN_CLUSTER_NEW_SEED_ROUNDS 5u
 void rn_cluster_set_seeds(struct rn_cluster *c, const struct rn_addr *addrs, uint32_t count);
 
 /* Sets the wall clock, in milliseconds since 1970: rn_members_clock. */

@@ -114,6 +114,7 @@ struct rn_cluster {
   bool left;
   struct rn_addr seeds[RN_CLUSTER_SEEDS_MAX];
   uint32_t seed_count;
+  uint32_t seed_rounds; /* still to come in which seeds are pinged because one of them is new */
   struct meet meets[MEETS_MAX]; /* in this round */
   uint32_t meet_count;
   uint32_t second_looks;    /* Pings to Suspect or Failed senders, in this round */

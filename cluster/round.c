@@ -288,12 +288,14 @@ static bool may_heal(const struct rn_cluster *c, const struct rn_member *member,
   return member->state == RN_SWIM_FAILED;
 }
 
-/* Pings the seeds where we know no member: each round while we are alone, else each HEAL_ROUNDS. */
+/* Pings the seeds where we know no member: each round while we are alone or one of them is new, else
+ * each HEAL_ROUNDS. */
 static void ask_seeds(struct rn_cluster *c, uint64_t now_ns) {
-  const bool alone = rn_members_stats(c->members)->alive <= 1;
+  const bool hurries = rn_members_stats(c->members)->alive <= 1 || c->seed_rounds > 0;
+  c->seed_rounds -= c->seed_rounds > 0;
   for (uint32_t i = 0; i < c->seed_count; i++) {
     const struct rn_member *member = rn_members_by_addr(c->members, &c->seeds[i]);
-    if ((member == NULL || member->alias) && (alone || c->rounds % HEAL_ROUNDS == 0))
+    if ((member == NULL || member->alias) && (hurries || c->rounds % HEAL_ROUNDS == 0))
       rn_round_address(c, &c->seeds[i], now_ns);
   }
 }

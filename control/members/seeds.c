@@ -67,11 +67,28 @@ bool rn_seeds_have_names(const struct rn_seeds *s) {
   return have;
 }
 
+void rn_seeds_look(struct rn_seeds *s, bool (*is_alive)(void *ctx, const struct rn_addr *addr),
+                   void *ctx, uint64_t now_ns) {
+  for (struct rn_seed *seed = s->of; seed < s->of + s->count; seed++) {
+    bool has_member = false;
+    for (uint32_t i = 0; i < seed->addr_count && !has_member; i++)
+      has_member = is_alive(ctx, &seed->addrs[i]);
+    seed->lost_ns = has_member ? 0 : seed->lost_ns != 0 ? seed->lost_ns : now_ns;
+  }
+}
+
+static uint64_t pause_in_cluster_ns(const struct rn_seed *seed) {
+  if (seed->lost_ns == 0)
+    return RN_SEEDS_EVERY_NS;
+  const uint64_t ns = seed->looked_ns > seed->lost_ns ? (seed->looked_ns - seed->lost_ns) / 8 : 0;
+  return ns < RN_SEEDS_LOST_NS ? RN_SEEDS_LOST_NS : ns < RN_SEEDS_EVERY_NS ? ns : RN_SEEDS_EVERY_NS;
+}
+
 static uint64_t due_ns(const struct rn_seed *seed, bool alone) {
   if (seed->lookups == 0)
     return 0;
   if (!alone)
-    return seed->looked_ns + RN_SEEDS_EVERY_NS;
+    return seed->looked_ns + pause_in_cluster_ns(seed);
   return seed->looked_ns +
          (seed->lookups <= 3 ? RN_NS_PER_S << (seed->lookups - 1) : RN_SEEDS_ALONE_NS);
 }

@@ -11,7 +11,9 @@
 #define RN_SEEDS_JOINED_MAX 16u
 
 /* Time from one lookup of a name to the next. A node that is alone waits 1 s, 2 s and 4 s at first:
- * when a cluster starts, its name may be a little late. */
+ * when a cluster starts, its name may be a little late. A name that leads to no member may be about
+ * to move: it waits for an eighth of the time for which that has been so, and at least LOST_NS. */
+#define RN_SEEDS_LOST_NS  UINT64_C(2000000000)
 #define RN_SEEDS_ALONE_NS UINT64_C(5000000000)
 #define RN_SEEDS_EVERY_NS UINT64_C(60000000000)
 
@@ -21,6 +23,7 @@ struct rn_seed {
   bool failing;       /* the last lookup failed */
   uint32_t lookups;   /* begun so far */
   uint64_t looked_ns; /* when the last one began */
+  uint64_t lost_ns;   /* since when no member is alive at any of its addresses; 0: one is */
   uint32_t addr_count;
   struct rn_addr addrs[RN_CLUSTER_SEEDS_MAX];
 };
@@ -40,6 +43,10 @@ int rn_seeds_join(struct rn_seeds *s, const struct rn_target *target);
 
 /* True if a seed is a name. */
 bool rn_seeds_have_names(const struct rn_seeds *s);
+
+/* Notes which seeds lead to a member. is_alive: whether one is at this address. */
+void rn_seeds_look(struct rn_seeds *s, bool (*is_alive)(void *ctx, const struct rn_addr *addr),
+                   void *ctx, uint64_t now_ns);
 
 /* Returns the seed whose lookup is most overdue; NULL: none is due. alone: the node knows no other
  * member that is alive. */

@@ -58,6 +58,34 @@ static void lookups_are_frequent_only_while_alone(void **state) {
   assert_non_null(rn_seeds_due(&seeds, false, 177 * S));
 }
 
+static bool is_in_net(void *net, const struct rn_addr *addr) {
+  return addr->ip[2] == *(const uint8_t *)net && addr->ip[3] == 2;
+}
+
+/* Plays the seconds from..to of a node in a cluster. Returns the number of its lookups. */
+static uint32_t lookups_within(uint64_t from, uint64_t to, uint8_t members_net) {
+  const uint32_t before = seeds.of[0].lookups;
+  for (uint64_t s = from; s < to; s++) {
+    rn_seeds_look(&seeds, is_in_net, &members_net, s * S);
+    if (rn_seeds_due(&seeds, false, s * S) != NULL)
+      rn_seed_asked(&seeds.of[0], s * S);
+  }
+  return seeds.of[0].lookups - before;
+}
+
+static void a_name_without_a_member_is_looked_up_often_at_first(void **state) {
+  (void)state;
+  begin("a:7", NULL);
+  (void)found("a:7", RN_OK, 1, 3);
+  assert_int_equal(lookups_within(100, 700, 1), 10); /* one of its three addresses is enough */
+  assert_int_equal(lookups_within(700, 716, 2), 8);
+  (void)lookups_within(716, 2000, 2);
+  assert_int_equal(lookups_within(2000, 2600, 2), 10); /* such as the name of a load balancer */
+  (void)found("a:7", RN_OK, 2, 3);
+  assert_int_equal(lookups_within(2600, 3200, 2), 10);
+  assert_int_equal(lookups_within(3200, 3216, 3), 8);
+}
+
 static void addresses_outlast_a_name_server_but_not_their_name(void **state) {
   (void)state;
   begin("a:7", NULL);
@@ -156,6 +184,7 @@ static void a_resolver_that_lies_hangs_or_dies_is_replaced(void **state) {
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(lookups_are_frequent_only_while_alone),
+    cmocka_unit_test(a_name_without_a_member_is_looked_up_often_at_first),
     cmocka_unit_test(addresses_outlast_a_name_server_but_not_their_name),
     cmocka_unit_test(a_large_name_leaves_room_for_other_seeds),
     cmocka_unit_test(a_reload_keeps_what_was_joined_or_found),
