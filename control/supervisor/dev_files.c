@@ -2,10 +2,12 @@
 #include "control/supervisor/dev_files.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -97,4 +99,18 @@ int rn_dev_files_make(uint16_t port, const struct rn_program *control, struct rn
     return RN_OK;
   rn_error("%s: %s", path, strerror(errno));
   return RN_ERR_SYS;
+}
+
+/* tmpfiles.d(5): the cleaner skips a directory with a lock, and all below it. */
+void rn_dev_files_hold(const char *run_dir) {
+  char run[RN_DEV_RUN_BYTES];
+  for (uint32_t i = 0; i < RN_DEV_RUN_PLACES; i++) {
+    if (!rn_dev_run_place(i, run) || strncmp(run_dir, run, strlen(run)) != 0 ||
+        run_dir[strlen(run)] != '/')
+      continue;
+    const int fd = open(run, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0)
+      close(fd);
+    return;
+  }
 }

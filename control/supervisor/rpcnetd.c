@@ -274,6 +274,7 @@ static bool kernel_suffices(void) {
 
 /* Returns the exit status. */
 static int serve(struct rn_parent *p) {
+  rn_dev_files_hold(p->cfg.node.run_dir);
   const int status = rn_parent_run(p);
   remove_sockets(p);
   rn_port_attach_release(&p->port);
