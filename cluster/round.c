@@ -288,8 +288,8 @@ static bool may_heal(const struct rn_cluster *c, const struct rn_member *member,
   return member->state == RN_SWIM_FAILED;
 }
 
-/* Pings the seeds where we know no member: each round while we are alone or one of them is new, else
- * each HEAL_ROUNDS. */
+/* Pings the seeds where we know no member: each round while we are alone or one of them is new,
+ * else each HEAL_ROUNDS. */
 static void ask_seeds(struct rn_cluster *c, uint64_t now_ns) {
   const bool hurries = rn_members_stats(c->members)->alive <= 1 || c->seed_rounds > 0;
   c->seed_rounds -= c->seed_rounds > 0;

@@ -30,10 +30,10 @@ struct place {
   struct rn_bal *bal;
   struct rn_share *in_flight;
   uint8_t *snapshot[2];
-  uint32_t current;    /* which of the two snapshots is in use */
-  uint32_t got;        /* bytes received of the next snapshot */
-  uint32_t bytes;      /* of the next snapshot, in all */
-  uint64_t version;    /* of the next snapshot */
+  uint32_t current; /* which of the two snapshots is in use */
+  uint32_t got;     /* bytes received of the next snapshot */
+  uint32_t bytes;   /* of the next snapshot, in all */
+  uint64_t version; /* of the next snapshot */
   struct rn_departures departures;
 };
 

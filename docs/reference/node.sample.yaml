@@ -393,9 +393,9 @@ cluster:
   # [2001:db8::7]:8080.
   # advertise_addr: ""
   # Nodes to contact while no other member is known. All addresses of a name are used; a name is
-  # looked up every 5 s while the node is alone, else every minute. Empty: this node waits until
-  # others find it. Allowed: a list of at most 16, each a host and a port, as in node-1:8080,
-  # 192.0.2.7:8080 or [2001:db8::7]:8080.
+  # looked up every 5 s while the node is alone, else every minute. While it leads to no member,
+  # that pause grows from 2 s. Empty: this node waits until others find it. Allowed: a list of at
+  # most 16, each a host and a port, as in node-1:8080, 192.0.2.7:8080 or [2001:db8::7]:8080.
   # seeds: []
   # Tags that this node gives itself, such as its role and its zone. The tag rpcnet.swim is
   # reserved. Allowed: a mapping of at most 16 tags to values, texts of at most 255 bytes.
