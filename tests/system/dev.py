@@ -120,6 +120,16 @@ def stop(node: subprocess.Popen[bytes]) -> None:
 
 
 @case
+def locks_tmp(machine: Machine) -> None:
+    """a running node locks its files' directory, which the cleaner of /tmp then skips"""
+    ada = User(machine)
+    node, _ = ada.node()
+    check(ada.run(f"flock --nonblock {ada.tmp} true")[0] == 1, "the directory is not locked")
+    stop(node)
+    ada.sees(f"flock --nonblock {ada.tmp} echo free", "free")
+
+
+@case
 def first_call(machine: Machine) -> None:
     """a user without a home starts a node, and all programs find it"""
     ada = User(machine)
