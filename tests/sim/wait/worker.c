@@ -43,13 +43,6 @@ static void on_turn(struct rn_timer *t) {
     wake(l);
 }
 
-/* A real lcore takes a turn after any of its timers. */
-static void on_look(struct rn_timer *t) {
-  struct lcore *l = OWNER(t, lcore, admission.look);
-  l->admission.slots.is_due = true;
-  wake(l);
-}
-
 /* ---- the application ---- */
 
 /* The stream lives on until its answer has returned. */
@@ -228,7 +221,6 @@ static void begin_lcore(struct worker *w, uint32_t idx, void *shared, void *tick
       &(struct rn_share_config){ .total = plan->queue, .holders = CLIENTS_MAX, .whole = true },
       &p.waiting);
   rn_admission_init(&l->admission, &p);
-  rn_timer_init(&l->admission.look, on_look);
   l->admission.is_adaptive = true;
   rn_timer_init(&l->turn, on_turn);
   for (uint32_t i = 0; i < w->threads; i++)

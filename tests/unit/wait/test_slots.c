@@ -176,6 +176,22 @@ TEST_WITH(a_newcomer_waits_for_one_job_of_a_batch_on_another_lcore, setup_queues
   assert_ptr_equal(next_job(), &calls[1]);
 }
 
+TEST_WITH(a_call_that_outlives_its_estimated_end_has_a_turn_again, setup_queues, NULL) {
+  static struct rn_entry calls[3];
+  come(&calls[0], 1, 0);
+  both[0].wait.overload = (struct rn_overload){ .quick_ns = 100 * MS,
+                                                .period_ns = rn_wheel_now(&wheel),
+                                                .abandoned[0] = { 100 * MS, 10000 * MS } };
+  come(&calls[1], 0, 0);
+  calls[1].w.is_silent = true;
+  pass(50);
+  (void)rn_admission_feed(&both[0].admission);
+  assert_true(calls[1].w.turn_ns >= RN_TURN_HOPELESS_NS);
+  pass(100);
+  come(&calls[2], 1, 1);
+  assert_ptr_equal(next_job(), &calls[1]);
+}
+
 TEST_WITH(a_call_is_shed_only_if_another_lcore_has_used_its_slot, setup_queues, NULL) {
   static struct rn_entry calls[4];
   come(&calls[0], 0, 0);
