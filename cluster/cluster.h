@@ -145,8 +145,8 @@ int rn_cluster_configure(struct rn_cluster *c, const struct rn_cluster_config *c
 int rn_cluster_seed(struct rn_cluster *c, const struct rn_addr *addr);
 /* Replaces all seeds; count is at most RN_CLUSTER_SEEDS_MAX. Members that were found stay. If an
  * address is new, seeds are pinged in each of the next rounds. */
-#define RN_CLUSTER_NEW_SEED_ROUNDS 5U
 void rn_cluster_set_seeds(struct rn_cluster *c, const struct rn_addr *addrs, uint32_t count);
+#define RN_CLUSTER_NEW_SEED_ROUNDS 5U
 
 /* Sets the wall clock, in milliseconds since 1970: rn_members_clock. */
 void rn_cluster_clock(struct rn_cluster *c, uint64_t wall_ms);

@@ -268,15 +268,10 @@ static void use_seeds(struct rn_membership *g) {
     rn_cluster_set_seeds(g->cluster, addrs, rn_seeds_addrs(&g->seeds, addrs));
 }
 
-static bool has_member_at(void *cluster, const struct rn_addr *addr) {
-  const struct rn_member *m = rn_members_by_addr(rn_cluster_members(cluster), addr);
-  return m != NULL && m->state == RN_SWIM_ALIVE;
-}
-
 static void on_lookup_timer(uv_timer_t *t) {
   struct rn_membership *g = t->data;
   if (g->cluster != NULL)
-    rn_seeds_look(&g->seeds, has_member_at, g->cluster, now_ns());
+    rn_seeds_look(&g->seeds, rn_seeds_is_alive_in, g->cluster, now_ns());
   if (g->left_ns != 0)
     rn_resolver_fini(&g->resolver);
   else if (rn_resolver_tick(&g->resolver, &g->seeds, is_alone(g), now_ns()))

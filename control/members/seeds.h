@@ -47,6 +47,11 @@ bool rn_seeds_have_names(const struct rn_seeds *s);
 /* Notes which seeds lead to a member. is_alive: whether one is at this address. */
 void rn_seeds_look(struct rn_seeds *s, bool (*is_alive)(void *ctx, const struct rn_addr *addr),
                    void *ctx, uint64_t now_ns);
+/* is_alive for a struct rn_cluster. */
+static inline bool rn_seeds_is_alive_in(void *cluster, const struct rn_addr *addr) {
+  const struct rn_member *m = rn_members_by_addr(rn_cluster_members(cluster), addr);
+  return m != NULL && m->state == RN_SWIM_ALIVE;
+}
 
 /* Returns the seed whose lookup is most overdue; NULL: none is due. alone: the node knows no other
  * member that is alive. */
