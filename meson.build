@@ -136,7 +136,9 @@ summary('DPDK', '@0@; its private functions were checked in @1@'.format(dep_dpdk
 dep_bpf = dependency('libbpf', version: '>=1.4')
 dep_uv = dependency('libuv')
 dep_microhttpd = dependency('libmicrohttpd', version: '>=1.0')
-dep_fyaml = dependency('libfyaml')
+fetched = run_command('tools/libfyaml', offline, check: false)
+assert(fetched.returncode() == 0, 'cannot get the source of libfyaml:\n' + fetched.stderr())
+dep_fyaml = subproject('libfyaml').get_variable('libfyaml_dep')
 dep_yyjson = dependency('yyjson')
 dep_m = cc.find_library('m')
 
@@ -185,6 +187,6 @@ alias_target('benches', programs, quic_limit, forward_limit, app_limit, path_lim
 guarded = [guard_script, forward_limit, app_limit, path_limit]
 alias_target('guarded', guarded)
 # All that is installed, and what the suites system and interop run besides.
-alias_target('suites', installed, system_programs, interop_programs, guarded, balance_farm, congestion, bench_scale, link_emulator, harmless_plan, bad_day_referee, examples)
+alias_target('suites', installed, system_programs, interop_programs, balance_farm, congestion, bench_scale, link_emulator, harmless_plan, bad_day_referee, examples)
 # What tools/pgo runs to learn how often each line runs.
 alias_target('trainers', guard_script, quic_limit, forward_limit, path_limit)

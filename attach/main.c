@@ -14,6 +14,7 @@
 #include "attach/node.h"
 #include "sys/clock.h"
 #include "sys/log.h"
+#include "sys/stderr.h"
 
 #define EVENTS_MOST 32
 #define MAPPED_FROM (4 << 20) /* smaller buffers are reused without page faults */
@@ -45,6 +46,8 @@ static void take_signals(void) {
   (void)sigaction(SIGTERM, &action, NULL);
   (void)sigaction(SIGINT, &action, NULL);
   (void)signal(SIGPIPE, SIG_IGN);
+  (void)signal(SIGUSR1, SIG_IGN); /* scripts that rotate logs send these */
+  (void)signal(SIGUSR2, SIG_IGN);
 }
 
 static bool attach(struct program *p, uint64_t now_ns) {
@@ -138,6 +141,7 @@ int main(int argc, char **argv) {
   static struct program p;
   rn_at_options_read(argc, argv, &p.options);
   rn_log_init("rpcnet-attach", p.options.log_level);
+  rn_sys_stderr_own_terminal();
   mallopt(M_MMAP_THRESHOLD, MAPPED_FROM);
   mallopt(M_TRIM_THRESHOLD, 4 * MAPPED_FROM);
   const int epoll = epoll_create1(EPOLL_CLOEXEC);

@@ -5,10 +5,12 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "attach/bytes.h"
 #include "config/number.h"
 #include "sys/clock.h"
+#include "sys/log.h"
 #include "sys/read_file.h"
 #include "util/err.h"
 
@@ -162,9 +164,14 @@ static enum rn_log_level log_level(struct given g) {
 static error_t parse_settings(int key, char *arg, struct argp_state *state) {
   struct rn_at_options *o = state->input;
   const struct given g = { state, key, arg };
+  struct stat file;
   switch (key) {
   case OPT_GRPC:
     refuse_if(g, take_server(o, arg));
+    break;
+  case OPT_SET:
+    o->has_sets = true;
+    o->has_pipe |= stat(arg, &file) != 0 || !S_ISREG(file.st_mode);
     break;
   case OPT_CONCURRENCY:
     add_group(g, o);
@@ -225,14 +232,16 @@ static const char *add_set(struct rn_at_methods *t, const char *path) {
   return wrong;
 }
 
+static const char *add_methods(struct rn_at_methods *t, int key, const char *arg) {
+  return key == OPT_SET ? add_set(t, arg) : rn_at_methods_add(t, arg, key == OPT_STREAM, false);
+}
+
 /* The second pass, which knows each --allow. */
 static error_t parse_methods(int key, char *arg, struct argp_state *state) {
   struct rn_at_methods *t = state->input;
   if (key == OPT_SET || key == OPT_UNARY || key == OPT_STREAM) {
     state->hook = arg;
-    refuse_if((struct given){ state, key, arg },
-              key == OPT_SET ? add_set(t, arg)
-                             : rn_at_methods_add(t, arg, key == OPT_STREAM, false));
+    refuse_if((struct given){ state, key, arg }, add_methods(t, key, arg));
   } else if (key == ARGP_KEY_END && state->hook != NULL && t->count == 0) {
     argp_error(state, "%s: there is no method to serve%s", (const char *)state->hook,
                t->allow != NULL ? " that --allow matches" : "");
@@ -243,11 +252,31 @@ static error_t parse_methods(int key, char *arg, struct argp_state *state) {
 void rn_at_options_read(int argc, char **argv, struct rn_at_options *out) {
   static const struct argp settings = { .options = options, .parser = parse_settings, .doc = doc };
   static const struct argp methods = { .options = options, .parser = parse_methods };
-  *out = (struct rn_at_options){ .message_bytes = 64 * MIB,
+  *out = (struct rn_at_options){ .argc = argc,
+                                 .argv = argv,
+                                 .message_bytes = 64 * MIB,
                                  .silence_ns = 30 * RN_NS_PER_S,
                                  .drain_ns = HOUR_NS,
                                  .log_level = RN_LOG_INFO };
   argp_err_exit_status = EXIT_USAGE;
   (void)argp_parse(&settings, argc, argv, 0, NULL, out);
   (void)argp_parse(&methods, argc, argv, 0, NULL, &out->methods);
+}
+
+static error_t parse_again(int key, char *arg, struct argp_state *state) {
+  const bool adds = key == OPT_SET || key == OPT_UNARY || key == OPT_STREAM;
+  return adds && add_methods(state->input, key, arg) != NULL ? EINVAL : 0;
+}
+
+void rn_at_options_read_again(struct rn_at_options *o) {
+  static const struct argp again = { .options = options, .parser = parse_again };
+  static struct rn_at_methods next; /* too large for a stack */
+  if (!o->has_sets || o->has_pipe)
+    return;
+  next.allow = o->methods.allow;
+  if (argp_parse(&again, o->argc, o->argv, ARGP_SILENT, NULL, &next) == 0 && next.count > 0)
+    rn_at_methods_copy(&o->methods, &next);
+  else
+    rn_warn("a --descriptor-set cannot be used any more, so its last methods stay");
+  rn_at_methods_clear(&next);
 }

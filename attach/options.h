@@ -8,6 +8,9 @@
 #include "util/target.h"
 
 struct rn_at_options {
+  int argc;
+  char **argv;
+  bool has_sets, has_pipe; /* --descriptor-set is given; one of these can be read only once */
   const char *server, *authority; /* as the user wrote it, and as requests name it */
   struct rn_target target;
   struct sockaddr_un unix_socket;
@@ -24,3 +27,5 @@ struct rn_at_options {
 
 /* Also reads the descriptor sets. After --help or an error, it ends the process. */
 void rn_at_options_read(int argc, char **argv, struct rn_at_options *out);
+/* Reads the descriptor sets again. After an error it logs that, and the methods stay. */
+void rn_at_options_read_again(struct rn_at_options *o);

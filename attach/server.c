@@ -9,9 +9,10 @@
 
 #define DIALS_PER_TICK 32u
 #define YOUNG_TICKS    2u
+#define LOOKUP_TICKS   (5u * RN_AT_TICKS_PER_S)
 #define SUSPECT_PART   10u /* of --silence-timeout, after which the server gets no new calls */
 
-void rn_at_server_init(struct rn_at_server *s, const struct rn_at_options *options, int epoll) {
+void rn_at_server_init(struct rn_at_server *s, struct rn_at_options *options, int epoll) {
   s->options = options;
   s->epoll = epoll;
   rn_list_init(&s->channels);
@@ -34,21 +35,34 @@ void rn_at_server_renew(struct rn_at_server *s) {
     s->verdict = RN_AT_UNKNOWN;
 }
 
+static bool has_streams(const struct rn_at_server *s) {
+  for (const struct rn_list *n = s->channels.next; n != &s->channels; n = n->next) {
+    if (!rn_list_empty(&RN_LIST_ENTRY(n, struct rn_at_channel, node)->streams))
+      return true;
+  }
+  return false;
+}
+
 void rn_at_server_give_up(struct rn_at_server *s, const char *why) {
   set_down(s, RN_AT_DOWN, why);
   rn_at_server_renew(s);
   s->dial_trouble[0] = '\0';
-  s->dials_left = s->address_idx = s->address_count = 0;
+  s->dials_left = s->address_idx = 0;
+  if (!has_streams(s) || s->address_ticks >= LOOKUP_TICKS)
+    s->address_count = 0;
 }
 
-/* A lookup blocks, so its result serves until the server is down. */
+/* A lookup blocks, so its result serves until the server is down. While calls run, it serves for at
+ * least LOOKUP_TICKS. */
 static bool look_up(struct rn_at_server *s) {
   const char *why = NULL;
   if (s->address_count > 0)
     return true;
   s->address_count = RN_AT_ADDRESSES_MOST;
+  s->address_ticks = 0;
   if (rn_sys_resolve(&s->options->target, s->addresses, &s->address_count, &why) == RN_OK)
     return true;
+  s->address_count = 0;
   rn_at_server_give_up(s, why);
   return false;
 }
@@ -70,6 +84,14 @@ static void dial(struct rn_at_server *s) {
   rn_list_push_back(&s->channels, &s->current->node);
 }
 
+/* A new connection may lead to a new version of the server. */
+static void read_sets(struct rn_at_server *s) {
+  s->sets_generation = s->generation;
+  rn_at_options_read_again(s->options);
+  if (s->options->has_sets)
+    rn_at_methods_copy(&s->probe.methods, &s->options->methods);
+}
+
 static void judge(struct rn_at_server *s, struct rn_at_channel *ch) {
   const uint32_t suspect_ticks = 1 + silent_most(s) / SUSPECT_PART;
   if (ch->is_retired) {
@@ -87,6 +109,8 @@ static void judge(struct rn_at_server *s, struct rn_at_channel *ch) {
   } else if (ch->silent_ticks > suspect_ticks) {
     set_down(s, RN_AT_DOWN, "it does not respond");
   } else {
+    if (ch->is_greeted && s->sets_generation != s->generation)
+      read_sets(s);
     rn_at_probe_step(&s->probe, ch);
     if (s->probe.verdict == RN_AT_SERVING)
       s->verdict = RN_AT_SERVING;
@@ -106,6 +130,7 @@ void rn_at_server_step(struct rn_at_server *s) {
 
 void rn_at_server_tick(struct rn_at_server *s) {
   s->dials_left = DIALS_PER_TICK;
+  s->address_ticks += s->address_ticks < LOOKUP_TICKS;
   for (struct rn_list *n = s->channels.next; n != &s->channels; n = n->next)
     rn_at_channel_tick(RN_LIST_ENTRY(n, struct rn_at_channel, node), silent_most(s));
 }

@@ -9,14 +9,16 @@
 #define RN_AT_ADDRESSES_MOST 8u
 
 struct rn_at_server {
-  const struct rn_at_options *options;
+  struct rn_at_options *options;
   int epoll;
   enum rn_at_verdict verdict;
   struct rn_list channels;
   struct rn_at_channel *current; /* for new calls; not NULL while the server is serving */
   uint64_t generation;           /* changes with the current channel, and so with the methods */
+  uint64_t sets_generation;      /* for which the descriptor sets were last read */
   uint32_t dials_left;           /* in this tick */
   uint32_t address_idx, address_count;
+  uint32_t address_ticks; /* since their lookup */
   struct rn_addr addresses[RN_AT_ADDRESSES_MOST];
   char dial_trouble[RN_AT_TROUBLE_BYTES]; /* of the first address: unusable ones come last */
   struct rn_at_probe probe;
@@ -24,7 +26,7 @@ struct rn_at_server {
 };
 
 /* s is all zeros. It connects after the first tick. */
-void rn_at_server_init(struct rn_at_server *s, const struct rn_at_options *options, int epoll);
+void rn_at_server_init(struct rn_at_server *s, struct rn_at_options *options, int epoll);
 
 /* Updates the verdict after events of the channels. */
 void rn_at_server_step(struct rn_at_server *s);

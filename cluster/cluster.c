@@ -276,9 +276,9 @@ static int set_within_limit(struct rn_member_about *about, struct rn_bin_str key
 /* The tags that give their room to others, in this order. RN_DIRECTOR_TAG goes before RN_APART_TAG,
  * because alone it would put the node into the wrong group. Clients notice for themselves what
  * RN_TERMS_TAG tells. */
-static const char *const dispensable[] = { RN_LEAVING_TAG, RN_DIGEST_TAG, RN_OFFER_TAG,
-                                           RN_DRAIN_TAG,   RN_TERMS_TAG,  RN_DIRECTOR_TAG,
-                                           RN_APART_TAG,   NULL };
+static const char *const dispensable[] = { RN_LEAVING_TAG,  RN_DIGEST_TAG, RN_OFFER_TAG,
+                                           RN_TAKEN_TAG,    RN_DRAIN_TAG,  RN_TERMS_TAG,
+                                           RN_DIRECTOR_TAG, RN_APART_TAG,  NULL };
 
 static struct rn_bin_str dispensable_key(size_t i) {
   return (struct rn_bin_str){ dispensable[i], strlen(dispensable[i]) };

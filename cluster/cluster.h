@@ -173,7 +173,7 @@ void rn_cluster_failed(struct rn_cluster *c, uint32_t id, uint64_t now_ns);
 
 /* Changes a tag of this node; the other members are told. RN_OK; RN_ERR_LIMIT (rn_tags_set,
  * RN_CLUSTER_SELF_MAX); RN_ERR_INVAL: RN_CLUSTER_TAG and RN_CLUSTER_NAME_TAG cannot be changed, or
- * a text is not printable. RN_DIGEST_TAG, RN_OFFER_TAG, RN_DRAIN_TAG, RN_TERMS_TAG,
+ * a text is not printable. RN_DIGEST_TAG, RN_OFFER_TAG, RN_TAKEN_TAG, RN_DRAIN_TAG, RN_TERMS_TAG,
  * RN_DIRECTOR_TAG and RN_APART_TAG are removed, in this order, if another tag needs their room. */
 int rn_cluster_tag_set(struct rn_cluster *c, struct rn_bin_str key, struct rn_bin_str value);
 int rn_cluster_tag_unset(struct rn_cluster *c, struct rn_bin_str key);

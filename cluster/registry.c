@@ -26,7 +26,8 @@ struct candidate {
   uint32_t weight;
 };
 
-#define FEW_SLOTS 4u /* few: less than a quarter is unused */
+#define FEW_SLOTS     4u /* few: less than a quarter is unused */
+#define RESTING_SLOTS 64u
 
 struct rn_registry {
   struct rn_registry_limits lim;
@@ -44,7 +45,7 @@ struct rn_registry {
   bool formed[RN_ROUTES_MAX];
   struct known *known; /* by key */
   uint32_t known_count;
-  uint16_t *unused; /* ring buffer of unused slots, the longest unused first */
+  uint16_t *unused; /* ring buffer of unused slots, the next to be given first */
   uint32_t unused_at, unused_count;
   struct rn_bal_spec *specs;
   struct candidate *candidates;
@@ -141,6 +142,17 @@ static struct known *registry_find(struct rn_registry *r, uint64_t key) {
   return at < r->known_count && r->known[at].key == key ? &r->known[at] : NULL;
 }
 
+/* The slot rests while RESTING_SLOTS others are given out, for the sake of its open calls. It does
+ * not wait behind all, or passing workers would touch every place of each table by slot. */
+static void release_slot(struct rn_registry *r, uint16_t slot) {
+  const uint32_t ahead = r->unused_count < RESTING_SLOTS ? r->unused_count : RESTING_SLOTS;
+  r->unused_at = (r->unused_at + r->lim.slots - 1) % r->lim.slots;
+  for (uint32_t i = r->unused_at; i < r->unused_at + ahead; i++)
+    r->unused[i % r->lim.slots] = r->unused[(i + 1) % r->lim.slots];
+  r->unused[(r->unused_at + ahead) % r->lim.slots] = slot;
+  r->unused_count++;
+}
+
 /* Takes back the slots of workers that are no longer members. When few slots are left, also takes
  * back the slots of workers that were in no snapshot at the last refresh. */
 static void sweep(struct rn_registry *r, const struct rn_members *m) {
@@ -163,7 +175,7 @@ static void sweep(struct rn_registry *r, const struct rn_members *m) {
       r->known[kept++].chosen = false;
       continue;
     }
-    r->unused[(r->unused_at + r->unused_count++) % r->lim.slots] = r->known[i].slot;
+    release_slot(r, r->known[i].slot);
   }
   r->known_count = kept;
 }

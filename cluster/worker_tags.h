@@ -20,6 +20,8 @@
 /* Sixteen hex digits. The first eight differ between workers whose methods differ in a name, a kind
  * or a mark. The others are a serial, which changes whenever a service comes or goes. */
 #define RN_DIGEST_TAG "rpcnet.digest"
+/* The example methods whose names services have taken, with commas between them. */
+#define RN_TAKEN_TAG "rpcnet.taken"
 
 /* True if RN_DIRECTOR_TAG is there, whatever its value. */
 bool rn_tags_director(const struct rn_tags *t);

@@ -4,6 +4,7 @@
 #include "quic/close_text.h"
 #include "quic/overdue.h"
 #include "quic/crypto/secret.h"
+#include "quic/aging/lifetime.h"
 #include "rpc/flow/drain.h"
 #include "util/err.h"
 
@@ -19,14 +20,19 @@ int rn_control_sign(struct rn_lcore *lc, const struct rn_quic_sign_req *req) {
 
 void rn_control_conn_ended(struct rn_lcore *lc, const struct rn_quic_conn *c,
                            const struct rn_quic_close *why) {
-  const bool refused = !rn_quic_conn_is_server(c) && rn_quic_close_is_alert(why);
+  const bool has_expired = why->app && why->code == RN_QUIC_CERT_EXPIRED;
+  const bool refused = !rn_quic_conn_is_server(c) && (rn_quic_close_is_alert(why) || has_expired);
   struct rn_path path;
-  if ((why->pool == NULL && !refused) || !rn_control_has_room(&lc->control, 1))
+  if ((why->pool == NULL && !refused && why->library_error == 0) ||
+      !rn_control_has_room(&lc->control, 1))
     return;
   rn_quic_conn_path(c, &path);
-  const struct rn_msg_conn_ended m = {
-    .number = rn_quic_conn_number(c), .code = why->code, .kind = why->kind, .peer = path.remote
-  };
+  const struct rn_msg_conn_ended m = { .number = rn_quic_conn_number(c),
+                                       .code = why->code,
+                                       .kind = (uint16_t)why->kind,
+                                       .is_app = why->app,
+                                       .library_error = why->library_error,
+                                       .peer = path.remote };
   const size_t bytes = why->pool != NULL ? strnlen(why->pool, RN_MSG_CONN_ENDED_TAIL_MAX) : 0;
   rn_control_push(&lc->control, RN_MSG_CONN_ENDED, &m, why->pool, bytes);
 }
@@ -100,8 +106,10 @@ static void take_keys(struct rn_lcore *lc, const struct rn_msg *m) {
   struct rn_secret_keys keys;
   if (m->keys.step == RN_MSG_KEYS_USE) {
     done.status = rn_quic_keys_use(lc->quic, m->keys.epoch, m->keys.oldest);
+    rn_quic_keys_held(lc->quic, &done.held);
   } else if (m->keys.step == RN_MSG_KEYS_ADD && m->tail_bytes == sizeof(keys)) {
     memcpy(&keys, m->tail, sizeof(keys));
+    rn_quic_keys_keep(lc->quic, &m->keys.kept);
     if (keys.epoch == m->keys.epoch)
       done.status = rn_quic_keys_add(lc->quic, lc->now_ns, &keys);
     explicit_bzero(&keys, sizeof(keys));
@@ -131,6 +139,9 @@ static bool handle_own(struct rn_lcore *lc, const struct rn_msg *m) {
     rn_rpc_server_drain(lc->rpc);
     rn_rpc_server_drain_within(lc->rpc, m->ctl_drain.left_ns);
     rn_quic_drain(lc->quic);
+    return true;
+  case RN_MSG_DRAIN_TIME:
+    rn_quic_expiry_drain(lc->quic, m->drain_time.ns);
     return true;
   case RN_MSG_CONNS:
     rn_inspect_conns(lc, &m->conns);

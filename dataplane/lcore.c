@@ -23,17 +23,19 @@
 #define FULL_BURST       16u /* some drivers give no more frames at a time */
 #define SHUTDOWN_CODE    0   /* NO_ERROR, as published nodes send when they end */
 
+static __attribute__((noinline, cold)) uint64_t adjust_clock(struct rn_lcore *lc) {
+  const struct rn_tsc_pair now = rn_tsc_read();
+  rn_tsc_adjust(&lc->tsc, now.tsc, now.ns);
+  return rn_tsc_ns(&lc->tsc, now.tsc);
+}
+
 static uint64_t read_clock(void *ctx) {
   struct rn_lcore *lc = ctx;
-  return rn_tsc_ns(&lc->tsc, rte_rdtsc());
+  const uint64_t tsc = rte_rdtsc();
+  return rn_tsc_has_jumped(&lc->tsc, tsc) ? adjust_clock(lc) : rn_tsc_ns(&lc->tsc, tsc);
 }
 
 static uint64_t clock_ns(struct rn_lcore *lc) { return read_clock(lc); }
-
-static void adjust_clock(struct rn_lcore *lc) {
-  const struct rn_tsc_pair now = rn_tsc_read();
-  rn_tsc_adjust(&lc->tsc, now.tsc, now.ns);
-}
 
 /* ---- housekeeping ---- */
 
@@ -76,7 +78,7 @@ static void tidy(struct rn_lcore *lc) {
   const uint64_t state = lc->stats.port.state;
   const uint32_t reads = lc->kernel.reads;
   lc->tidied_ns = lc->now_ns;
-  adjust_clock(lc);
+  (void)adjust_clock(lc);
   lc->taken = rn_sys_core_taken();
   rn_turns_tidy(&lc->turns, lc->now_ns);
   rn_quic_set_wall(lc->quic, lc->now_ns, rn_sys_wall_ns());

@@ -186,8 +186,6 @@ static int load_plugins(const struct rn_topo *t, const struct args *args) {
   const int count = (int)cfg->load_count, first = args->plugin_fd;
   char why[768] = "region: its plugins are not those of rpcnetd";
   int err = cfg->load_count == args->plugin_count ? RN_OK : RN_ERR_REFUSED;
-  if (!t->config.rpc.examples)
-    rn_plugins_free_examples();
   for (int i = 0; i < count && err == RN_OK; i++)
     err = rn_plugins_load(first + i, cfg->load[i].path, why, sizeof(why));
   for (int i = 0; i < count && err == RN_OK; i++)

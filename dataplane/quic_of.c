@@ -50,6 +50,7 @@ void rn_quic_of_config(const struct rn_config *cfg, struct rn_quic_limits *limit
     .address_token_ns = q->address_token_lifetime_ns,
     .early_data = cfg->tls.early_data,
     .accept_blocks = true,
+    .enforces_expiry = cfg->tls.enforce_expiry,
     .answers_per_s = l->stateless_answers,
     .prefix_handshakes_per_s = l->handshakes_per_prefix,
   };

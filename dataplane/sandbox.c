@@ -19,6 +19,7 @@ static const struct rn_sys_call base[] = {
   RN_SYS_CALL(sched_yield, "give the core away when there is no work"),
   RN_SYS_CALL(read, "clear the doorbell; interrupt thread of EAL"),
   RN_SYS_CALL(write, "ring control's doorbell; log lines"),
+  RN_SYS_CALL_IF(pwritev2, 0, 2, "log lines that must not wait"),
   RN_SYS_CALL_OLD(epoll_wait, epoll_pwait, "interrupt thread of EAL waits for ever"),
   RN_SYS_CALL(recvmsg, "multi-process thread of EAL waits for ever"),
   RN_SYS_CALL(futex, "locks within libc and OpenSSL"),

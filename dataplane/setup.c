@@ -1,6 +1,7 @@
 /* dataplane/setup.c: memory and objects of an lcore, from the description of the node. */
 #include "dataplane/lcore.h"
 #include "dataplane/net/hop.h"
+#include "sys/pages.h"
 #include "util/layout.h"
 #include "dataplane/quic_of.h"
 #include "quic/mtu.h"
@@ -113,18 +114,10 @@ void rn_lcore_memory_trim(struct rn_lcore *lc) {
     each_block(lc, use_huge_pages);
 }
 
-/* The heap counts in pages of 4 KiB. A kernel with larger pages would round the length up, and so
- * clear memory that is in use. */
-static void give_back(void *mem, size_t bytes) {
-  const size_t page = (size_t)getpagesize(), skip = -(uintptr_t)mem % page;
-  if (bytes >= skip + page)
-    (void)madvise((uint8_t *)mem + skip, (bytes - skip) / page * page, MADV_DONTNEED);
-}
-
 /* With huge pages, the kernel would only fill the holes again. */
 void rn_lcore_memory_tidy(struct rn_lcore *lc) {
   if (!lc->topo->config.memory.transparent_hugepages)
-    (void)rn_quic_give_back(lc->quic, give_back);
+    (void)rn_quic_give_back(lc->quic, rn_sys_give_back);
 }
 
 /* ---- parts ---- */

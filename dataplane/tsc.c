@@ -6,6 +6,7 @@
 
 #define PAIR_NS  (10 * RN_NS_PER_MS)
 #define JUMP_NS  (50 * RN_NS_PER_MS)
+#define TRUST_NS (400 * RN_NS_PER_MS)
 #define READINGS 8
 
 /* Without the fences, the processor may read the counter before or after its neighbours. */
@@ -44,6 +45,7 @@ static uint64_t rate_of(uint64_t ns, uint64_t ticks) {
 void rn_tsc_init(struct rn_tsc *t, uint64_t hz, uint64_t tsc, uint64_t ns) {
   *t = (struct rn_tsc){ .base_tsc = tsc,
                         .base_ns = ns,
+                        .trusted = hz / 1000 * (TRUST_NS / RN_NS_PER_MS),
                         .rate = rate_of(RN_NS_PER_S, hz),
                         .seen_tsc = tsc,
                         .seen_ns = ns,
@@ -52,6 +54,11 @@ void rn_tsc_init(struct rn_tsc *t, uint64_t hz, uint64_t tsc, uint64_t ns) {
 
 void rn_tsc_adjust(struct rn_tsc *t, uint64_t tsc, uint64_t ns) {
   uint64_t span_ns = ns - t->seen_ns, ticks = tsc - t->seen_tsc;
+  if (rn_tsc_has_jumped(t, tsc)) { /* such a span tells nothing about the rate */
+    t->base_tsc = t->seen_tsc = tsc;
+    t->base_ns = t->seen_ns = ns;
+    return;
+  }
   if (ns < t->seen_ns + PAIR_NS || tsc <= t->seen_tsc)
     return;
   t->seen_ns = ns;

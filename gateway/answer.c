@@ -53,6 +53,7 @@ static void respond(struct rn_gw_exchange *x, const struct rn_http_answer *a, bo
   if (with_trailers)
     rn_http_trailers(a, &t, dropped);
   x->responded = true;
+  x->written_ns = rn_gw_now(x->loop);
   if (t.full)
     rn_gw_conn_doom_for(x->conn, RN_GW_LIMIT_HEADERS);
   else
@@ -275,19 +276,31 @@ void rn_gw_answer_item(struct rn_gw_exchange *x, const struct rpcnet_answer *fro
   const bool was_empty = x->out.len == 0;
   if (!put_result(x, from))
     return;
+  x->is_accepted = true;
+  x->written_ns = rn_gw_now(x->loop);
   if (!x->responded)
     rn_gw_answer_head(x, from);
   else if (was_empty)
     x->conn->protocol->resume(x);
 }
 
+uint64_t rn_gw_answer_alive_ns(const struct rn_gw_exchange *x) {
+  if (!x->sends_events || !(x->responded || x->input_ended))
+    return UINT64_MAX;
+  return (x->responded ? x->written_ns : x->since_ns) + ALIVE_NS;
+}
+
 void rn_gw_answer_keep_alive(struct rn_gw_exchange *x) {
   static const char comment[] = ":\n";
-  const uint64_t now_ns = rn_gw_now(x->loop);
-  if (x->out.len == 0 && x->resume_ns != 0 && now_ns >= x->resume_ns) {
-    rn_gw_buffer_put(x->conn, &x->out, comment, sizeof(comment) - 1);
+  struct rn_http_answer a = answer_for(x, NULL);
+  uint64_t dropped = 0;
+  x->written_ns = rn_gw_now(x->loop);
+  if (x->out.len > 0)
+    return;
+  rn_gw_buffer_put(x->conn, &x->out, comment, sizeof(comment) - 1);
+  a.protocol = RN_HTTP_STREAM;
+  if (x->responded)
     x->conn->protocol->resume(x);
-  }
-  if (x->out.len > 0 || x->resume_ns == 0)
-    x->resume_ns = now_ns + ALIVE_NS;
+  else
+    respond(x, &a, false, &dropped);
 }

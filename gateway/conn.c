@@ -16,6 +16,7 @@
 #include "sys/log.h"
 #include "sys/udp.h"
 #include "gateway/exchange.h"
+#include "gateway/expiry.h"
 #include "gateway/tcp.h"
 #include "util/err.h"
 
@@ -238,6 +239,7 @@ static void note_peer(struct rn_gw_conn *c) {
   }
   c->origin.names = c->identity->names;
   c->origin.names_len = c->identity->bytes;
+  rn_gw_expiry_begin(c);
 }
 
 static void on_tls_failed(struct rn_gw_conn *c) {
@@ -460,6 +462,7 @@ bool rn_gw_conn_open(struct rn_gw_loop *l, const struct rn_gw_order *o, uint32_t
   rn_timer_init(&c->timer, on_timer);
   rn_timer_init(&c->drain_timer, on_grace_over);
   rn_timer_init(&c->silence_timer, on_silence_timer);
+  rn_timer_init(&c->expiry_timer, NULL);
   c->caller_key = l->last_caller_key = l->last_caller_key % UINT32_MAX + 1;
   c->slot = l->free_slots[--l->free_count];
   l->slots[c->slot] = c;
@@ -489,6 +492,7 @@ void rn_gw_conn_free(struct rn_gw_conn *c) {
   rn_wheel_cancel(&l->wheel, &c->timer);
   rn_wheel_cancel(&l->wheel, &c->drain_timer);
   rn_wheel_cancel(&l->wheel, &c->silence_timer);
+  rn_wheel_cancel(&l->wheel, &c->expiry_timer);
   rn_list_remove(&c->node);
   rn_list_remove(&c->work_node);
   l->slots[c->slot] = NULL;

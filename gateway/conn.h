@@ -54,7 +54,9 @@ struct rn_gw_conn {
   const struct rn_gw_protocol *protocol; /* NULL: not known yet */
   void *session;                         /* of the protocol */
   struct rn_gw_buffer unsent;
-  struct rn_timer timer, drain_timer, silence_timer, probe_timer;
+  struct rn_timer timer, drain_timer, silence_timer, probe_timer, expiry_timer;
+  uint64_t expires_ns;                    /* expiry.h: by the wall clock; 0: never */
+  uint64_t expiry_ahead_ns;               /* how long before that it drains */
   uint64_t used_ns;                       /* when it opened, or its last call ended */
   uint64_t received;                      /* bytes */
   uint64_t inflated_ns;                   /* when its messages so far are paid for: input.c */

@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "gateway/upstream.h"
 #include "wire/describe.h"
@@ -199,7 +200,7 @@ static uint64_t deadline_due_ns(const struct rn_gw_exchange *x) {
 static void set_timer(struct rn_gw_exchange *x) {
   const uint64_t sender_ns = x->resume_ns != 0 ? x->resume_ns : sender_due_ns(x),
                  deadline_ns = deadline_due_ns(x);
-  const uint64_t due_ns = sender_ns < deadline_ns ? sender_ns : deadline_ns;
+  const uint64_t due_ns = MIN(MIN(sender_ns, deadline_ns), rn_gw_answer_alive_ns(x));
   if (due_ns == UINT64_MAX || x->state == RN_GW_CALLED)
     rn_wheel_cancel(&x->loop->wheel, &x->timer);
   else
@@ -216,6 +217,9 @@ static void on_timer(struct rn_timer *t) {
     x->conn->protocol->reset(x, rn_reason_code(RN_REASON_GATEWAY_UNREAD));
   } else if (now_ns >= deadline_due_ns(x)) {
     rn_gw_fail(x, RN_REASON_GATEWAY_DEADLINE);
+  } else if (now_ns >= rn_gw_answer_alive_ns(x)) {
+    rn_gw_answer_keep_alive(x);
+    set_timer(x);
   } else if (x->resume_ns != 0) {
     rn_gw_exchange_wake(x);
   } else if (now_ns >= sender_due_ns(x)) {
@@ -495,9 +499,11 @@ static void send_items(struct rn_gw_exchange *x) {
 
 static void take_items(struct rn_gw_exchange *x) {
   struct rpcnet_answer *head =
-      x->state == RN_GW_STREAM && !x->responded ? rpcnet_stream_metadata(x->stream, 0) : NULL;
+      x->state == RN_GW_STREAM && !x->is_accepted ? rpcnet_stream_metadata(x->stream, 0) : NULL;
   if (head != NULL) {
-    rn_gw_answer_head(x, head);
+    x->is_accepted = true;
+    if (!x->responded)
+      rn_gw_answer_head(x, head);
     rpcnet_answer_free(head);
   }
   for (uint32_t i = 0; x->state == RN_GW_STREAM && x->out.len < OUT_BYTES; i++) {
@@ -525,15 +531,13 @@ static void serve_stream(struct rn_gw_exchange *x) {
     (void)lend(x, 0);
     return;
   }
-  if (x->state == RN_GW_STREAM && x->sends_events && x->responded)
-    rn_gw_answer_keep_alive(x);
-  if (x->keeps && x->responded) { /* a worker has accepted the schema */
+  if (x->keeps && x->is_accepted) { /* a worker has accepted the schema */
     rn_gw_exchange_commit(x);
     on_ready(x, x->stream);
   }
   if (x->state == RN_GW_STREAM && !lend(x, STREAM_BYTES + rpcnet_stream_memory(x->stream)))
     rn_gw_fail_for_memory(x);
-  rn_gw_upload_release(x, x->responded ? 0 : x->lent + x->need + x->kept.len);
+  rn_gw_upload_release(x, x->is_accepted ? 0 : x->lent + x->need + x->kept.len);
 }
 
 /* ---- before the call ---- */

@@ -87,8 +87,10 @@ struct rn_gw_exchange {
   struct rn_gw_buffer out, trailers;
   size_t early_count; /* as in struct rn_http_answer */
   bool responded, ended;
-  bool is_abandoned; /* `out` is given up, and the protocol has to reset the answer */
-  uint64_t read_ns;  /* when the client last took a part of `out` */
+  bool is_accepted;    /* a worker has responded. The headers of events may have left before that */
+  bool is_abandoned;   /* `out` is given up, and the protocol has to reset the answer */
+  uint64_t written_ns; /* when the answer last got headers, an item or a comment */
+  uint64_t read_ns;    /* when the client last took a part of `out` */
 };
 
 /* ---- for protocols ---- */
@@ -156,7 +158,9 @@ enum rn_gw_input rn_gw_input_peek(struct rn_gw_exchange *x, struct rn_http_bytes
 void rn_gw_answer_unary(struct rn_gw_exchange *x, const struct rpcnet_answer *a);
 void rn_gw_answer_head(struct rn_gw_exchange *x, const struct rpcnet_answer *a);
 void rn_gw_answer_item(struct rn_gw_exchange *x, const struct rpcnet_answer *a);
-/* Keeps a quiet stream of events open through proxies, and sets resume_ns. */
+/* When a quiet stream of events needs a comment for proxies to keep it; UINT64_MAX: never. */
+uint64_t rn_gw_answer_alive_ns(const struct rn_gw_exchange *x);
+/* Sends that comment, and the headers if the call still waits for a worker. */
 void rn_gw_answer_keep_alive(struct rn_gw_exchange *x);
 void rn_gw_answer_end(struct rn_gw_exchange *x, const struct rpcnet_answer *a);
 void rn_gw_refuse(struct rn_gw_exchange *x, const struct rn_http_refusal *why);

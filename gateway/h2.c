@@ -11,6 +11,8 @@
 #define CONN_WINDOW   (64 << 20)  /* its credit is returned at once: only streams wait */
 #define WINDOW_MOST   (16u << 20) /* of a stream */
 #define FRAME_HEAD    9u
+#define PREFACE_BYTES 24u
+#define RESET_BYTES   4u
 #define SETTING_BYTES 6u
 #define CONTINUATIONS 8u
 #define RESETS_BURST  1000u
@@ -24,6 +26,11 @@ struct h2 {
   uint64_t opened_ns, rtt_ns; /* the time to the first SETTINGS ACK; TCP may end at a near proxy */
   uint64_t widened_bytes;     /* the windows of its streams beyond their first ones */
   bool said_last;             /* GOAWAY has named the last stream */
+  struct framing {
+    uint32_t left, newest_id; /* bytes before the next frame; the highest ID with HEADERS */
+    uint8_t head[FRAME_HEAD], head_bytes;
+    bool drops; /* the bytes that are left */
+  } in;
 };
 
 static struct h2 *h2_of(const struct rn_gw_conn *c) { return c->session; }
@@ -183,12 +190,53 @@ static int on_stream_close(nghttp2_session *s, int32_t id, uint32_t code, void *
   return 0;
 }
 
-static void input(struct rn_gw_conn *c, const uint8_t *data, size_t len) {
+static void feed(struct rn_gw_conn *c, const uint8_t *data, size_t len) {
+  if (len == 0 || c->doomed)
+    return;
   const nghttp2_ssize err = nghttp2_session_mem_recv2(h2_of(c)->session, data, len);
   if (err == NGHTTP2_ERR_FLOODED || err == NGHTTP2_ERR_TOO_MANY_CONTINUATIONS)
     rn_gw_conn_doom_for(c, RN_GW_LIMIT_FRAMES);
   else if (err < 0)
     rn_gw_conn_doom_for(c, err == NGHTTP2_ERR_NOMEM ? RN_GW_LIMIT_MEMORY : RN_GW_MALFORMED);
+}
+
+/* Older versions of gRPC's core reset a call that is cancelled before its HEADERS have left.
+ * nghttp2 would end the connection with all its calls, as RFC 9113 section 6.4 demands. */
+static void begin_frame(struct framing *in, const uint8_t head[FRAME_HEAD]) {
+  uint32_t id;
+  memcpy(&id, head + FRAME_HEAD - sizeof(id), sizeof(id));
+  id = be32toh(id) & INT32_MAX;
+  in->left = (uint32_t)head[0] << 16U | (uint32_t)head[1] << 8U | head[2];
+  in->drops =
+      head[3] == NGHTTP2_RST_STREAM && in->left == RESET_BYTES && id % 2 == 1 && id > in->newest_id;
+  if (head[3] == NGHTTP2_HEADERS && id > in->newest_id)
+    in->newest_id = id;
+}
+
+/* Feeds all bytes but those of such resets, in as few pieces as possible. */
+static void input(struct rn_gw_conn *c, const uint8_t *data, size_t len) {
+  struct framing *in = &h2_of(c)->in;
+  size_t fed = 0;
+  for (size_t at = 0; at < len;) {
+    const bool in_head = in->left == 0, is_split = in->head_bytes > 0 || len - at < FRAME_HEAD;
+    const size_t n = rn_least(in_head ? FRAME_HEAD - in->head_bytes : in->left, len - at);
+    if (in_head) {
+      memcpy(in->head + in->head_bytes, data + at, n);
+      in->head_bytes = (uint8_t)((in->head_bytes + n) % FRAME_HEAD);
+    } else {
+      in->left -= (uint32_t)n;
+    }
+    if (in_head && in->head_bytes == 0)
+      begin_frame(in, in->head);
+    if (in->drops || (in_head && is_split)) {
+      feed(c, data + fed, at - fed);
+      fed = at + n;
+    }
+    if (in_head && is_split && in->head_bytes == 0 && !in->drops)
+      feed(c, in->head, FRAME_HEAD);
+    at += n;
+  }
+  feed(c, data + fed, len - fed);
 }
 
 /* ---- to the client ---- */
@@ -431,6 +479,7 @@ static bool open_session(struct rn_gw_conn *c) {
     return false;
   (void)rn_bucket_init(&h->resets, RESETS_PER_S, RESETS_BURST);
   h->opened_ns = rn_gw_now(c->loop);
+  h->in.left = PREFACE_BYTES;
   nghttp2_session *made = NULL;
   if (nghttp2_session_server_new3(&made, callbacks, c, option, &mem) == 0)
     h->session = made;

@@ -2,6 +2,7 @@
 #include <sys/param.h>
 
 #include "gateway/exchange.h"
+#include "gateway/expiry.h"
 #include "gateway/upstream.h"
 #include "wire/describe.h"
 
@@ -41,11 +42,10 @@ static void await_service(struct rn_gw_exchange *x) {
 
 static void choose_kind(struct rn_gw_exchange *x, const struct rn_gw_found *m) {
   const bool only_streams = m->streaming && !m->unary;
-  x->sends_events = x->form->protocol == RN_HTTP_UNARY && x->request->wants_events && m->streaming;
   x->streams = x->form->protocol == RN_HTTP_STREAM || x->sends_events || only_streams;
   x->keeps = x->is_health || x->form->codec == RN_HTTP_JSON;
   x->fresh_ns = x->since_ns - RN_GW_FRESH_NS;
-  if (fits(x, m) && rn_gw_drain_admits(x))
+  if (fits(x, m) && rn_gw_expiry_admits(x) && rn_gw_drain_admits(x))
     x->state = x->streams && !x->is_health ? RN_GW_OPEN : RN_GW_GATHER;
 }
 
@@ -113,6 +113,9 @@ void rn_gw_look_up(struct rn_gw_exchange *x) {
   }
   x->is_doubted = m.doubted;
   x->is_known = m.unary || m.streaming;
+  /* It holds from here on, so that a stream is kept alive while its service is away. */
+  x->sends_events = x->responded ||
+                    (x->form->protocol == RN_HTTP_UNARY && x->request->wants_events && m.streaming);
   if (m.is_away) {
     await_service(x);
   } else if (m.trouble != NULL) {

@@ -22,6 +22,7 @@
 #include "gateway/sandbox.h"
 #include "gateway/tls.h"
 #include "gateway/upstream.h"
+#include "sys/stderr.h"
 
 #define ACCEPTS       64u /* in a row at one socket */
 #define LAST_ACCEPTS  65536u
@@ -271,6 +272,8 @@ static bool take_signals(struct gateway *g) {
   sigaddset(&set, SIGTERM);
   sigprocmask(SIG_BLOCK, &set, NULL);
   (void)signal(SIGPIPE, SIG_IGN);
+  (void)signal(SIGUSR1, SIG_IGN); /* scripts that rotate logs send these */
+  (void)signal(SIGUSR2, SIG_IGN);
   g->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
   g->ended = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (g->signals < 0 || g->ended < 0)
@@ -330,6 +333,7 @@ int main(int argc, char **argv) {
   static struct gateway g;
   rn_gw_options_read(argc, argv, &g.options);
   rn_log_init("rpcnet-gateway", g.options.log_level);
+  rn_sys_stderr_own_terminal();
   rn_sys_name_process("rpcnet-gateway");
   mallopt(M_MMAP_THRESHOLD, MAPPED_FROM);
   mallopt(M_TRIM_THRESHOLD, 8 * MAPPED_FROM);

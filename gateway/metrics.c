@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "sys/log.h"
+
 struct line {
   const char *name, *labels, *type, *help;
 };
@@ -27,7 +29,7 @@ static void put_line(const struct line *l, uint64_t value, struct rn_http_text *
 void rn_gw_metrics_put(const struct rn_gw_metrics *all, size_t count, struct rn_http_text *out) {
   for (size_t which = 0; which < RN_GW_METRIC_COUNT; which++) {
     char labels[48];
-    uint64_t sum = 0;
+    uint64_t sum = which == RN_GW_LOG_DROPPED ? rn_log_dropped() : 0;
     for (size_t i = 0; i < count; i++)
       sum += rn_gw_metric(&all[i], which);
     if (which < RN_GW_CODES) {

@@ -32,6 +32,7 @@ enum {
   OPT_TLS_KEY,
   OPT_CLIENT_CA,
   OPT_REQUIRE,
+  OPT_EXPIRY,
   OPT_PLAINTEXT,
   OPT_ORIGIN,
   OPT_HOST,
@@ -72,6 +73,10 @@ static const struct argp_option options[] = {
   { "tls-key", OPT_TLS_KEY, "FILE", 0, "Private key of --tls-cert, PEM", 0 },
   { "client-ca", OPT_CLIENT_CA, "FILE", 0, "Ask clients for certificates of these CAs", 0 },
   { "require-client-cert", OPT_REQUIRE, NULL, 0, "Refuse clients without such a certificate", 0 },
+  { "enforce-expiry", OPT_EXPIRY, NULL, 0,
+    "When a client's certificate expires, refuse new calls on its open connections too, and end "
+    "the others after --drain-timeout",
+    0 },
   { "plaintext", OPT_PLAINTEXT, NULL, 0, "Serve without TLS at other addresses than loopback", 0 },
   { "tick", OPT_TICK, "DURATION", 0,
     "Under load, read small calls only once in this time, from 50us to 2ms. It saves processor "
@@ -341,6 +346,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     return 0;
   case OPT_REQUIRE:
     o->requires_client_cert = true;
+    return 0;
+  case OPT_EXPIRY:
+    o->enforces_expiry = true;
     return 0;
   case OPT_PLAINTEXT:
     o->plaintext = true;

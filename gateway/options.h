@@ -24,7 +24,7 @@ struct rn_gw_options {
   uint64_t dev_fds;    /* listening sockets from rpcnetd --dev; 0: it has not started us */
 
   const char *tls_cert, *tls_key, *client_ca, *user;
-  bool requires_client_cert, plaintext, is_behind_balancer;
+  bool requires_client_cert, enforces_expiry, plaintext, is_behind_balancer;
   struct rn_http_policy policy;
   struct rn_routes streaming;
   const char *origins[RN_GW_LIST_MOST], *hosts[RN_GW_LIST_MOST];

@@ -50,7 +50,7 @@ bool rn_gw_retry_begin(struct rn_gw_exchange *x, const struct rpcnet_answer *a) 
   const uint64_t own = rn_schema_of_refusal(a->code, a->details, a->details_len);
   const uint64_t now_ns = rn_gw_now(x->loop);
   const bool is_idempotent = x->types != NULL && x->types->typed.wire->idempotent;
-  if (own == 0 || x->responded || (a->may_have_run != 0 && !is_idempotent))
+  if (own == 0 || x->is_accepted || (a->may_have_run != 0 && !is_idempotent))
     return false;
   if (x->form->codec == RN_HTTP_PROTO) {
     rn_gw_failf(x, RN_REASON_GATEWAY_CONTENT_TYPE, 415,

@@ -51,8 +51,8 @@ uint64_t rn_gw_tls_stamp(const struct rn_gw_options *o) {
                                st.st_dev,
                                st.st_ino,
                                (uint64_t)st.st_size,
-                               (uint64_t)st.st_mtim.tv_sec,
-                               (uint64_t)st.st_mtim.tv_nsec };
+                               (uint64_t)st.st_ctim.tv_sec, /* cp -p keeps the other time */
+                               (uint64_t)st.st_ctim.tv_nsec };
     stamp = rn_siphash(key, facts, sizeof(facts));
   }
   return stamp;
@@ -137,23 +137,37 @@ static bool use_cas(SSL_CTX *ctx, const STACK_OF(X509) * cas) {
 
 /* A resumption checks no certificate. So each ticket says when the client's chain expires, and the
  * tickets of a resumed session inherit that. */
+struct session_ends {
+  int64_t chain_s, session_s;
+};
+
+static struct session_ends ends_of(SSL_SESSION *session) {
+  struct session_ends ends = { 0 };
+  void *data = NULL;
+  size_t len = 0;
+  if (SSL_SESSION_get0_ticket_appdata(session, &data, &len) == 1 && len == sizeof(ends))
+    memcpy(&ends, data, len);
+  return ends;
+}
+
+int64_t rn_gw_tls_client_end_s(SSL *ssl) {
+  return SSL_session_reused(ssl) == 1 ? ends_of(SSL_get0_session(ssl)).chain_s
+                                      : rn_chain_end_s(SSL_get0_verified_chain(ssl), UINT32_MAX);
+}
+
 static int on_new_ticket(SSL *ssl, void *arg) {
-  const int64_t end_s = rn_chain_end_s(SSL_get0_verified_chain(ssl), now_s() + SESSION_S);
+  const int64_t chain_s = rn_gw_tls_client_end_s(ssl), most_s = now_s() + SESSION_S;
+  const struct session_ends ends = { chain_s, chain_s < most_s ? chain_s : most_s };
   (void)arg;
   return SSL_session_reused(ssl) == 1 ||
-         SSL_SESSION_set1_ticket_appdata(SSL_get0_session(ssl), &end_s, sizeof(end_s)) == 1;
+         SSL_SESSION_set1_ticket_appdata(SSL_get0_session(ssl), &ends, sizeof(ends)) == 1;
 }
 
 static SSL_TICKET_RETURN on_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *key_name,
                                    size_t key_name_bytes, SSL_TICKET_STATUS status, void *arg) {
-  int64_t end_s = 0;
-  void *data = NULL;
-  size_t len = 0;
+  const bool is_ours = status == SSL_TICKET_SUCCESS || status == SSL_TICKET_SUCCESS_RENEW;
   (void)ssl, (void)key_name, (void)key_name_bytes, (void)arg;
-  if ((status == SSL_TICKET_SUCCESS || status == SSL_TICKET_SUCCESS_RENEW) &&
-      SSL_SESSION_get0_ticket_appdata(session, &data, &len) == 1 && len == sizeof(end_s))
-    memcpy(&end_s, data, len);
-  if (now_s() >= end_s)
+  if (!is_ours || now_s() >= ends_of(session).session_s)
     return SSL_TICKET_RETURN_IGNORE_RENEW;
   return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
 }

@@ -19,3 +19,6 @@ uint64_t rn_gw_tls_stamp(const struct rn_gw_options *o);
 
 /* Connections keep their own reference to the context. */
 void rn_gw_tls_free(struct rn_gw_tls *t);
+
+/* When the first certificate of the client's chain expires, also of a resumed one. Unix time. */
+int64_t rn_gw_tls_client_end_s(SSL *ssl);

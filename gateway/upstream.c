@@ -1,6 +1,7 @@
 /* gateway/upstream.c */
 #include "gateway/upstream.h"
 
+#include <malloc.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 
@@ -68,8 +69,10 @@ void rn_gw_upstreams_drive(struct rn_gw_loop *l) {
     if (u->is_due)
       (void)rpcnet_client_process(u->client);
     u->is_due = false;
-    if (u->users == 0 && n != l->upstreams.next)
-      upstream_free(u);
+    if (u->users > 0 || n == l->upstreams.next)
+      continue;
+    upstream_free(u);
+    (void)malloc_trim(0); /* or each renewal would leave further holes of megabytes in the heap */
   }
 }
 

@@ -163,9 +163,9 @@ class Lines:
 @pytest.fixture(autouse=True)
 def watchdog():
     """Ends a case that hangs, and says where. A module in C can keep Python from handling SIGTERM."""
-    from nodes import LONG, PATIENCE_S
+    from cases import has_progressed
 
-    faulthandler.dump_traceback_later((50 if LONG else 12) * PATIENCE_S, exit=True, file=sys.__stderr__)
+    has_progressed()
     yield
     faulthandler.cancel_dump_traceback_later()
 

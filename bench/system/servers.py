@@ -20,7 +20,8 @@ sys.path.insert(0, str(ROOT / "tests/harness"))
 import nodes  # noqa: E402
 from command_line import RESULT_FILES  # noqa: E402
 
-PUBLISHED = "build/interop-optimised/release/interop-server"
+# A test that needs no figures names the quicker build of the crate.
+PUBLISHED = os.environ.get("RPCNET_CRATE_BUILD", "build/interop-optimised") + "/release/interop-server"
 GRPC = "build/peers/grpc-echo"
 GRPC_STREAM = "build/peers/grpc-stream"
 NATS = "build/peers/nats-echo"

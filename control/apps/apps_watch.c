@@ -9,6 +9,7 @@
 #include "control/members/membership.h"
 #include "control/monitor/status.h"
 #include "control/config/users.h"
+#include "schema/builtin.h"
 #include "sys/clock.h"
 #include "util/err.h"
 #include "util/require.h"
@@ -201,10 +202,12 @@ bool rn_apps_have_served(const struct rn_apps *a) { return a != NULL && a->serve
 
 static struct rn_offer offer_of(const struct rn_apps *a) {
   struct rn_offer o = { 0 };
-#define RN_METHOD(name, kind, about_node)                                                          \
-  if (a->node->cfg->rpc.examples || (about_node))                                                  \
-    offer_method(&o, name);
-#include "schema/methods.def"
+  const struct rn_examples *taken = &a->node->examples;
+  const uint64_t examples = a->node->cfg->rpc.examples ? ~(taken->own | taken->heard) : 0;
+  for (uint32_t i = 0; rn_builtin_at(i) != NULL; i++) {
+    if (rn_builtin_at(i)->is_about_node || (examples >> i & 1U) != 0)
+      offer_method(&o, rn_builtin_at(i)->name);
+  }
   for (uint32_t i = 0; i < RN_ATTACH_APPS_MAX; i++) {
     const struct rn_app *app = a->of[i];
     if (app != NULL && app->state == RN_APP_ATTACHED)

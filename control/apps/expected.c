@@ -8,7 +8,7 @@
  *   u NAME OF A UNARY METHOD
  *   s NAME OF A STREAMING METHOD
  *
- * The name of the example that stands in for a service is never forgotten. Telling it to the lcores
+ * A name that a service has taken from an example is never forgotten. Telling it to the lcores
  * removes the example, whose made-up answers would look like the service's. */
 #include <stdio.h>
 #include <string.h>
@@ -44,6 +44,7 @@ static struct {
 /* ---- the list ---- */
 
 static void add(struct rn_node *n, uint16_t kind, const char *name, size_t len) {
+  n->examples.own |= rn_example_bit(name, len);
   for (struct method *m = known.of; m < known.of + known.count; m++) {
     if (m->kind == kind && m->len == len && memcmp(m->name, name, len) == 0) {
       m->forget_ns = 0;
@@ -62,7 +63,7 @@ static void add(struct rn_node *n, uint16_t kind, const char *name, size_t len) 
 }
 
 static bool hides_example(const struct rn_node *n, const struct method *m) {
-  return n->cfg->rpc.examples && strcmp(m->name, RN_METHOD_STAND_IN) == 0;
+  return n->cfg->rpc.examples && rn_example_bit(m->name, m->len) != 0;
 }
 
 static bool is_served(const struct rn_apps *a, const struct method *m) {
@@ -149,6 +150,7 @@ void rn_apps_remember(struct rn_node *n, const struct rn_app_method *m) {
   if (!known.loaded)
     return;
   add(n, m->kind, m->name, strlen(m->name));
+  rn_examples_settle(n);
   save(n);
 }
 

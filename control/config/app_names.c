@@ -46,10 +46,8 @@ static bool forwarded(const struct rn_config_director *d, const char *name) {
 }
 
 const char *rn_app_name_taken(const struct rn_config *cfg, const char *name) {
-  if (rn_builtin_keeps(name, false) || is_of_directors(&cfg->director, name))
+  if (rn_builtin_keeps(name) || is_of_directors(&cfg->director, name))
     return "is a method that every node serves itself";
-  if (rn_builtin_keeps(name, cfg->rpc.examples))
-    return "is a method that every node serves itself, unless rpc.examples is false";
   return forwarded(&cfg->director, name) ? "is forwarded by a route of this node (director.routes)"
                                          : NULL;
 }

@@ -1,6 +1,6 @@
 /* control/config/config_scan.c: turns the bytes of a file into the text that libfyaml gets.
  *
- * It refuses bytes that no configuration has: some of them make libfyaml 0.8 loop for ever.
+ * It refuses bytes that no configuration has: some of them have made libfyaml loop for ever.
  *
  * YAML gives a meaning to the first character of [fd00::7]:8080 and of a lone *, so both are no
  * YAML without quotes. Such characters are hidden behind stand-ins, which YAML takes for letters
@@ -142,6 +142,7 @@ static void report_char(struct rn_config_errors *errs, struct rn_config_place at
 /* text[len] is NUL. Writes out[3 * len + 1]. False: an error was reported. */
 static bool clean(struct rn_config_errors *errs, const char *text, size_t len, char *out) {
   struct scan s = { .at = { 1, 1 } };
+  const char *const first = out;
   for (size_t i = 0; i < len;) {
     uint32_t c = 0;
     const size_t bytes = rn_text_char(text + i, len - i, &c), step = bytes > 0 ? bytes : 1;
@@ -152,11 +153,14 @@ static bool clean(struct rn_config_errors *errs, const char *text, size_t len, c
         report_char(errs, s.at, text + i, bytes, c);
         return false;
       }
-      out = put_char(out, given);
+      if (c != '\r' || text[i + 1] != '\n') /* libfyaml 0.9.3 counts CR LF as two lines */
+        out = put_char(out, given);
       advance(&s, text + i, step);
     }
     i += step;
   }
+  if (out > first && out[-1] == '\\') /* it aborts if the input ends within an escape */
+    *out++ = '\n';
   *out = '\0';
   return true;
 }

@@ -105,16 +105,18 @@ int rn_users_of_node(const struct rn_config *cfg, bool root, struct rn_node_user
 
 int rn_users_of_rules(const struct rn_config_apps *c, uint32_t uids[RN_CONFIG_APP_RULES_MAX],
                       char *why, size_t why_bytes) {
-  for (uint32_t i = 0; i < c->allow_count; i++) {
+  int err = RN_OK;
+  for (uint32_t i = c->allow_count; i-- > 0;) {
     if (rn_user_find(c->allow[i].user, &uids[i]) == RN_OK)
       continue;
+    uids[i] = UINT32_MAX; /* no process has this uid */
     snprintf(why, why_bytes,
              "apps.allow[%u].user %s: this machine has no such user; create the user, remove the "
              "entry, or give a number (uid) if the user exists only in another container",
              i, c->allow[i].user);
-    return RN_ERR_CONFIG;
+    err = RN_ERR_CONFIG;
   }
-  return RN_OK;
+  return err;
 }
 
 const char *rn_user_name(uint32_t uid, char *out) {

@@ -124,6 +124,7 @@ static bool set_options(struct rn_sender *s, const struct rn_sender_config *cfg)
   CURL *r = s->request;
   return set_anchors(r, cfg->ca) && curl_easy_setopt(r, CURLOPT_SSLCERT, cfg->cert) == CURLE_OK &&
          curl_easy_setopt(r, CURLOPT_SSLKEY, cfg->key) == CURLE_OK &&
+         curl_easy_setopt(r, CURLOPT_CA_CACHE_TIMEOUT, 0L) == CURLE_OK && /* the file may change */
          curl_easy_setopt(r, CURLOPT_CURLU, s->url) == CURLE_OK &&
          curl_easy_setopt(r, CURLOPT_PROTOCOLS_STR, "http,https") == CURLE_OK &&
          curl_easy_setopt(r, CURLOPT_PROXY, "") == CURLE_OK &&

@@ -116,7 +116,7 @@ void rn_certs_judge(struct rn_certs *c, const struct rn_config *cfg, const struc
 
 const struct rn_chain_verdict *rn_certs_verdict(struct rn_certs *c, const struct rn_config *cfg,
                                                 int64_t now_s) {
-  if (now_s >= c->verdict.changes_s)
+  if (now_s >= c->verdict.changes_s || now_s < c->verdict.judged_s) /* the clock was set back */
     rn_certs_judge(c, cfg, NULL, now_s);
   return &c->verdict;
 }

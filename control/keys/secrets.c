@@ -20,7 +20,9 @@ static void add_all(struct rn_node *n, uint32_t idx) {
   struct rn_secret_keys keys;
   for (uint32_t i = 0; i < n->secrets.count; i++) {
     const struct rn_secret_epoch *e = &n->secrets.of[i];
-    const struct rn_msg_keys m = { .step = RN_MSG_KEYS_ADD, .epoch = e->epoch };
+    const struct rn_msg_keys m = { .step = RN_MSG_KEYS_ADD,
+                                   .epoch = e->epoch,
+                                   .kept = n->rotation.held };
     if (rn_secret_derive(e->bytes, sizeof(e->bytes), e->epoch, &keys) == RN_OK)
       rn_node_send(n, idx, RN_MSG_KEYS, &m, &keys, sizeof(keys));
   }
@@ -51,6 +53,8 @@ static void secrets_tell(struct rn_node *n, uint32_t idx) {
 
 static void begin_step(struct rn_node *n, enum rn_secrets_step step) {
   n->rotation.step = step;
+  if (step == RN_SECRETS_USE)
+    n->rotation.held.count = 0;
   for (uint32_t i = 0; i < n->topo.lcore_count; i++)
     secrets_tell(n, i);
 }
@@ -73,7 +77,7 @@ static void secrets_finish(struct rn_node *n, const char *error) {
 }
 
 static void rn_secrets_publish(struct rn_node *n) {
-  if (n->state == RN_NODE_SERVING)
+  if (n->state == RN_NODE_SERVING && !n->has_stand_in_secret)
     begin_step(n, RN_SECRETS_ADD);
 }
 
@@ -90,7 +94,8 @@ static void rn_secrets_on_done(struct rn_node *n, uint32_t lcore_idx, const stru
   struct rn_node_lcore *l = &n->lcores[lcore_idx];
   if (m->step != (uint32_t)n->rotation.step || l->keys_owed == 0) /* a repeated answer */
     return;
-  if (m->status != RN_OK) {
+  /* The file's oldest epochs have given way to those that are kept for silent peers. */
+  if (m->status != RN_OK && !(m->status == RN_ERR_LIMIT && m->epoch < oldest_of(&n->secrets))) {
     char why[128];
     snprintf(why, sizeof(why), "lcore %u does not take epoch %" PRIu32 ": %s", lcore_idx, m->epoch,
              rn_err_text(m->status));
@@ -101,6 +106,8 @@ static void rn_secrets_on_done(struct rn_node *n, uint32_t lcore_idx, const stru
   l->keys_owed--;
   if (m->step == RN_MSG_KEYS_USE)
     l->key_epoch = m->epoch;
+  for (uint32_t i = 0; i < m->held.count && i < RN_EPOCH_SET_MAX; i++)
+    rn_epoch_set_add(&n->rotation.held, m->held.of[i]);
   if (!all_done(n))
     return;
   if (n->rotation.step == RN_SECRETS_ADD) {
@@ -174,10 +181,12 @@ static void secrets_take(struct rn_node *n, int fd) {
   static struct rn_secrets next; /* one thread; wiped below */
   char why[256];
   int err = rn_secret_file_read(fd, &next, why, sizeof(why));
-  if (err == RN_OK && !follows(&n->secrets, &next, why, sizeof(why)))
+  if (err == RN_OK && !n->has_stand_in_secret && !follows(&n->secrets, &next, why, sizeof(why)))
     err = RN_ERR_CONFIG;
-  if (err == RN_OK)
+  if (err == RN_OK) {
     n->secrets = next;
+    n->has_stand_in_secret = false;
+  }
   rn_secrets_wipe(&next);
   if (err != RN_OK)
     secrets_finish(n, why);

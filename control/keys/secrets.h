@@ -7,7 +7,8 @@
  *   USE: every lcore makes new tokens, tickets and connection IDs with the newest epoch.
  *
  * USE begins when all lcores have finished ADD. So no lcore sees something that another lcore made
- * with keys that it does not have. */
+ * with keys that it does not have. The answers to USE name the old epochs that connections still
+ * need, and the next ADD makes all lcores keep these. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>

@@ -3,6 +3,9 @@
 
 #include <inttypes.h>
 
+#include "control/members/event_log.h"
+#include "sys/clock.h"
+
 #define EVERY_NS UINT64_C(60000000000)
 #define ALONE_NS UINT64_C(10000000000) /* without an answer of any seed, before it is logged */
 
@@ -80,4 +83,24 @@ void rn_cluster_warn_of_silence(struct rn_cluster_warnings *w, const struct rn_c
             "(cluster.server_name); and at cluster.peers and cluster.name on both sides",
             rn_addr_text(&rn_members_self(rn_cluster_members(c))->about->addr, addr),
             cfg->server_name);
+}
+
+void rn_cluster_log_event(struct rn_cluster_warnings *w, enum rn_cluster_event_type type,
+                          const struct rn_member *member, const struct rn_partition *p,
+                          uint64_t now_ns) {
+  static const char *const sides[] = { "is whole", "may be partitioned", "is partitioned" };
+  char addr[RN_ADDR_TEXT_BYTES];
+  uint64_t held_back;
+  if (type == RN_CLUSTER_PARTITION)
+    rn_warn("cluster: the network %s: %u members reached, %u not%s", sides[p->state], p->reached,
+            p->out, p->minority ? "; this is the smaller side" : "");
+  if (type == RN_CLUSTER_PARTITION ||
+      !rn_log_may(&w->event_limit, now_ns, 100 * RN_NS_PER_MS, 100, &held_back))
+    return;
+  if (held_back > 0)
+    rn_info("cluster: %llu more lines were suppressed; \"rpcnetctl events\" shows "
+            "the newest",
+            (unsigned long long)held_back);
+  rn_info("cluster: %s %s (%s), incarnation %llu", member->about->id, rn_event_name(type),
+          rn_addr_text(&member->about->addr, addr), (unsigned long long)member->incarnation);
 }

@@ -51,7 +51,6 @@ struct rn_membership {
   size_t state_bytes;
   bool unsaved; /* members have changed since cluster.state_file was written */
   struct rn_state_pace pace;
-  struct rn_log_limit log_limit; /* for lines about events, which other members cause */
   uint64_t said_alive;
   uint32_t said_len; /* our own entry, for the lcores */
   uint8_t said[RN_CLUSTER_SELF_MAX + 1];
@@ -215,33 +214,15 @@ static void on_answer(void *app, uint64_t request, const uint8_t *msg, size_t le
     rn_node_send(g->node, lcore_idx, RN_MSG_GOSSIP_REPLY, &m, msg, len);
 }
 
-static void log_event(struct rn_membership *g, enum rn_cluster_event_type type,
-                      const struct rn_member *member, const struct rn_partition *p) {
-  static const char *const sides[] = { "is whole", "may be partitioned", "is partitioned" };
-  char addr[RN_ADDR_TEXT_BYTES];
-  uint64_t held_back;
-  if (type == RN_CLUSTER_PARTITION)
-    rn_warn("cluster: the network %s: %u members reached, %u not%s", sides[p->state], p->reached,
-            p->out, p->minority ? "; this is the smaller side" : "");
-  if (type == RN_CLUSTER_PARTITION ||
-      !rn_log_may(&g->log_limit, now_ns(), 100 * RN_NS_PER_MS, 100, &held_back))
-    return;
-  if (held_back > 0)
-    rn_info("cluster: %llu more lines were suppressed; \"rpcnetctl events\" shows "
-            "the newest",
-            (unsigned long long)held_back);
-  rn_info("cluster: %s %s (%s), incarnation %llu", member->about->id, rn_event_name(type),
-          rn_addr_text(&member->about->addr, addr), (unsigned long long)member->incarnation);
-}
-
 static void on_event(void *app, enum rn_cluster_event_type type, const struct rn_member *member) {
   struct rn_membership *g = app;
   g->unsaved = true;
   if (g->directory != NULL)
     rn_directory_changed(g->directory);
+  rn_examples_hear(g->node, member);
   rn_event_log_add(&g->events, rn_sys_wall_ns(), type, member);
   /* The first events come only after rn_cluster_init has returned: g->cluster is set by then. */
-  log_event(g, type, member, rn_cluster_partition(g->cluster));
+  rn_cluster_log_event(&g->warnings, type, member, rn_cluster_partition(g->cluster), now_ns());
 }
 
 static void on_lingers(void *app, const struct rn_member *member) {

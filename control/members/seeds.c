@@ -39,21 +39,33 @@ static struct rn_seed *find_or_add(struct rn_seeds *s, const struct rn_target *t
 void rn_seeds_configure(struct rn_seeds *s, const struct rn_config_cluster *cfg) {
   for (uint32_t i = s->count; i-- > 0;) {
     bool stays = s->of[i].joined;
+    s->of[i].configured = false;
     for (uint32_t j = 0; j < cfg->seeds_count; j++)
       stays |= same(&s->of[i].target, &cfg->seeds[j]);
     if (!stays)
       s->of[i] = s->of[--s->count];
   }
   for (uint32_t j = 0; j < cfg->seeds_count; j++)
-    (void)find_or_add(s, &cfg->seeds[j]);
+    find_or_add(s, &cfg->seeds[j])->configured = true;
 }
 
 int rn_seeds_join(struct rn_seeds *s, const struct rn_target *target) {
   uint32_t others = 0;
-  for (uint32_t i = 0; i < s->count; i++)
-    others += s->of[i].joined && !same(&s->of[i].target, target);
-  if (others == RN_SEEDS_JOINED_MAX)
+  struct rn_seed *lost = NULL;
+  for (struct rn_seed *other = s->of; other < s->of + s->count; other++) {
+    if (!other->joined || same(&other->target, target))
+      continue;
+    others++;
+    if (other->lost_ns != 0 && other->seen_ns - other->lost_ns >= RN_SEEDS_EVERY_NS &&
+        (lost == NULL || other->lost_ns < lost->lost_ns))
+      lost = other;
+  }
+  if (others == RN_SEEDS_JOINED_MAX && lost == NULL)
     return RN_ERR_LIMIT;
+  if (others == RN_SEEDS_JOINED_MAX && lost->configured)
+    lost->joined = false;
+  else if (others == RN_SEEDS_JOINED_MAX)
+    *lost = s->of[--s->count];
   struct rn_seed *seed = find_or_add(s, target);
   seed->joined = true;
   seed->lookups = 0;
@@ -73,6 +85,7 @@ void rn_seeds_look(struct rn_seeds *s, bool (*is_alive)(void *ctx, const struct 
     bool has_member = false;
     for (uint32_t i = 0; i < seed->addr_count && !has_member; i++)
       has_member = is_alive(ctx, &seed->addrs[i]);
+    seed->seen_ns = now_ns;
     seed->lost_ns = has_member ? 0 : seed->lost_ns != 0 ? seed->lost_ns : now_ns;
   }
 }

@@ -20,10 +20,12 @@
 struct rn_seed {
   struct rn_target target;
   bool joined;        /* by rpcnetctl join: it stays when the configuration changes */
+  bool configured;    /* in cluster.seeds */
   bool failing;       /* the last lookup failed */
   uint32_t lookups;   /* begun so far */
   uint64_t looked_ns; /* when the last one began */
   uint64_t lost_ns;   /* since when no member is alive at any of its addresses; 0: one is */
+  uint64_t seen_ns;   /* of the last rn_seeds_look */
   uint32_t addr_count;
   struct rn_addr addrs[RN_CLUSTER_SEEDS_MAX];
 };
@@ -37,8 +39,8 @@ struct rn_seeds {
 /* Replaces the seeds of the configuration. A seed that stays keeps its addresses. */
 void rn_seeds_configure(struct rn_seeds *s, const struct rn_config_cluster *cfg);
 
-/* Adds a seed. A name that is a seed already is looked up at once. RN_OK, or RN_ERR_LIMIT:
- * RN_SEEDS_JOINED_MAX were added. */
+/* Adds a seed. A name that is a seed already is looked up at once. If RN_SEEDS_JOINED_MAX were
+ * added, it replaces one that has led to no member for RN_SEEDS_EVERY_NS. RN_OK or RN_ERR_LIMIT. */
 int rn_seeds_join(struct rn_seeds *s, const struct rn_target *target);
 
 /* True if a seed is a name. */

@@ -18,9 +18,12 @@ static void log_greedy(uint32_t lcore_idx, const struct rn_msg *m) {
 
 static void log_refused(const struct rn_msg_conn_ended *m) {
   char addr[RN_ADDR_TEXT_BYTES], text[RN_QUIC_CLOSE_TEXT_BYTES];
-  const struct rn_quic_close why = { .kind = m->kind, .code = m->code };
-  rn_warn("no connection to %s: %s", rn_addr_text(&m->peer, addr),
-          rn_quic_close_text(&why, text, sizeof(text)));
+  const struct rn_quic_close why = {
+    .kind = m->kind, .code = m->code, .app = m->is_app != 0, .library_error = m->library_error
+  };
+  rn_warn("%s %s: %s",
+          why.app || why.library_error != 0 ? "lost the connection with" : "no connection to",
+          rn_addr_text(&m->peer, addr), rn_quic_close_text(&why, text, sizeof(text)));
 }
 
 void rn_conn_ends_log(struct rn_conn_ends *e, uint32_t lcore_idx, const struct rn_msg *m,

@@ -47,7 +47,9 @@ static void name_the_rest(struct rn_meter_rows *rows) {
 }
 
 struct rn_meter_rows *rn_meters_read(const struct rn_node *n, enum rn_meter_table table) {
-  struct rn_meter_rows *rows = malloc(sizeof(*rows) + RN_METERS * sizeof(rows->of[0]));
+  /* An lcore with few calls still has meters that the others have given to new names. */
+  const uint32_t most = RN_METERS * (n->topo.lcore_count > 1 ? 4 : 1);
+  struct rn_meter_rows *rows = malloc(sizeof(*rows) + most * sizeof(rows->of[0]));
   if (rows == NULL)
     return NULL;
   rows->count = 0;
@@ -59,14 +61,14 @@ struct rn_meter_rows *rn_meters_read(const struct rn_node *n, enum rn_meter_tabl
     struct rn_meter_copy copy;
     for (uint32_t i = 0, seen = 0; i < RN_METERS; i++) {
       const bool used = rn_meter_read(&meters[i], &copy);
-      /* Meters are taken in order, and a look at the rest would give them memory. The table of
-       * workers has gaps where a worker has left, and those meters have been written. */
-      if (!used && (table == RN_METERS_OF_METHODS || (i != RN_METER_OTHER && meters[i].seq == 0)))
+      /* Meters are taken in order, and a look at the rest would give them memory. A table has gaps
+       * where a name has gone, and those meters have been written. */
+      if (!used && meters[i].seq == 0 && (table == RN_METERS_OF_METHODS || i != RN_METER_OTHER))
         break;
       struct rn_meter_row *row = used ? find(rows, &copy.label, seen++) : NULL;
       if (row != NULL)
         rn_meter_merge(&row->total, &copy);
-      else if (used && rows->count < RN_METERS)
+      else if (used && rows->count < most)
         rows->of[rows->count++] = (struct rn_meter_row){ .total = copy };
     }
   }

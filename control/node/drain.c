@@ -84,6 +84,9 @@ static void tell_directors(struct rn_node *n) {
 /* A control process that starts during a drain learns of the services only afterwards. */
 static void drain_second(struct rn_node *n, uint64_t now_ns) {
   const uint64_t ns = timeout_ns(n, now_ns);
+  for (uint32_t i = 0;
+       n->cfg->tls.enforce_expiry && n->state == RN_NODE_SERVING && i < n->topo.lcore_count; i++)
+    (void)rn_node_try(n, i, RN_MSG_DRAIN_TIME, &(struct rn_msg_drain_time){ ns }, NULL, 0);
   if (n->drain.phase == RN_DRAIN_NONE)
     tell_directors(n);
   else if (n->drain.phase != RN_DRAIN_OVER && ns > n->drain.timeout_ns)

@@ -2,6 +2,7 @@
  * rpcnetctl; one event loop. */
 #include <argp.h>
 #include <errno.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -204,7 +205,8 @@ static void use_secret(const struct rn_parent_msg *hello) {
   node.secrets = startup.secrets;
   if (node.secrets.count == 0) {
     node.secrets.count = 1;
-    node.secrets.of[0].epoch = 1;
+    node.has_stand_in_secret = startup.config.now.node.secret_file[0] != '\0';
+    node.secrets.of[0].epoch = node.has_stand_in_secret ? 0 : 1;
     memcpy(node.secrets.of[0].bytes, hello->seed, sizeof(hello->seed));
   }
   rn_secrets_wipe(&startup.secrets);
@@ -236,7 +238,7 @@ static int try_adoption(const struct rn_parent_msg *hello, const int *fds, size_
 }
 
 static int run(const char *config, bool only_try) {
-  const struct rn_startup_source src = { .channel = RN_PARENT_FD_CHANNEL, .config_path = config };
+  struct rn_startup_source src = { .channel = RN_PARENT_FD_CHANNEL, .config_path = config };
   node.config_path = config;
   struct rn_parent_msg hello;
   int fds[3 + RN_TOPO_LCORES_MAX + RN_PARENT_PARCEL_FDS];
@@ -245,6 +247,7 @@ static int run(const char *config, bool only_try) {
   static uv_loop_t loop; /* as its handles, it lasts until the exit */
   if (rn_startup_hello(RN_PARENT_FD_CHANNEL, &hello, fds, &fd_count) != RN_OK)
     return EXIT_CONFIG;
+  src.is_restart = hello.starts > 0 && !only_try;
   if (rn_startup_load(&src, &startup) != RN_OK || rn_startup_attach(&src, &startup) != RN_OK)
     return EXIT_CONFIG;
   if (!only_try) {
@@ -307,6 +310,9 @@ int main(int argc, char **argv) {
   argp_parse(&argp, argc, argv, 0, NULL, &args);
   rn_log_init("rpcnet-control", RN_LOG_INFO);
   rn_sys_name_process("rpcnet-control");
+  /* Each sample of the meters is a large block of which only a part is written. In the heap, these
+   * would make more and more of it resident. */
+  mallopt(M_MMAP_THRESHOLD, 256 << 10);
   if (!rn_startup_protect())
     return EXIT_FAILURE;
   if (args.dev_cert != NULL)

@@ -496,6 +496,7 @@ bool rn_node_has_metric(const struct rn_node *n, size_t i) {
 
 void rn_node_sample(struct rn_node *n, bool share) {
   n->stats.log_held_back = rn_log_held_back();
+  n->stats.log_dropped = rn_log_dropped();
   for (uint32_t i = 0; n->state != RN_NODE_NONE && i < n->topo.lcore_count; i++) {
     struct rn_node_lcore *l = &n->lcores[i];
     (void)rn_stats_read(rn_topo_stats(&n->view, i), &l->stats, &l->stats_ns);

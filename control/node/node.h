@@ -14,6 +14,7 @@
 #include "control/admin/capture.h"
 #include "control/config/config.h"
 #include "control/monitor/conn_ends.h"
+#include "control/members/examples.h"
 #include "control/node/drain.h"
 #include "control/node/feature.h"
 #include "control/admin/inspect.h"
@@ -82,6 +83,8 @@ struct rn_node {
   const struct rn_config_warnings *warnings; /* about cfg; NULL: none */
   struct rn_order_book orders;
   struct rn_secrets secrets; /* wiped by fini */
+  struct rn_examples examples;
+  bool has_stand_in_secret; /* `secrets` is random, because the file could not be read */
   uint8_t epoch_base;
   struct rn_user dataplane_user;
   int32_t cores[RN_TOPO_LCORES_MAX]; /* rpcnetd's choice for lcores.cores: auto */
@@ -112,6 +115,7 @@ struct rn_node {
     bool asked; /* a rotation or reload is under way */
     bool again; /* another reload is to follow it */
     struct rn_secrets_client client;
+    struct rn_epoch_set held; /* by any lcore, at the last USE */
   } rotation;
   struct rn_reload reload;
   bool owes_ready;                /* rpcnetd is told when the port can carry calls */

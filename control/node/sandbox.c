@@ -28,6 +28,8 @@ static const struct rn_sys_call calls[] = {
   RN_SYS_CALL(epoll_ctl, "clients come and go"),
   RN_SYS_CALL(read, "doorbells, admin requests, libuv's own eventfd and pipes"),
   RN_SYS_CALL(write, "doorbells, log lines, admin answers"),
+  RN_SYS_CALL_IF(pwritev2, 0, 2, "log lines that must not wait"),
+  RN_SYS_CALL(ppoll, "whether the log has room"),
   RN_SYS_CALL(writev, "admin answers"),
   RN_SYS_CALL(accept4, "admin clients, applications"),
   RN_SYS_CALL(close, "admin clients, applications, regions that ended"),

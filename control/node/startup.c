@@ -224,7 +224,7 @@ static int load_state(const struct rn_startup_source *src, struct rn_startup *s)
   return RN_OK;
 }
 
-static int load_secret(const struct rn_startup_source *src, struct rn_startup *s) {
+static int read_secret(const struct rn_startup_source *src, struct rn_startup *s) {
   const char *path = s->config.now.node.secret_file;
   char why[512];
   int fd;
@@ -245,15 +245,25 @@ static int load_secret(const struct rn_startup_source *src, struct rn_startup *s
   return err;
 }
 
+/* A node without a control process takes no new client, which is worse than another secret. */
+static int load_secret(const struct rn_startup_source *src, struct rn_startup *s) {
+  const int err = read_secret(src, s);
+  if (err == RN_OK || !src->is_restart)
+    return err;
+  rn_secrets_wipe(&s->secrets);
+  rn_warn("the lcores keep their keys, and a new data plane gets random ones. Repair "
+          "node.secret_file, and run rpcnetctl secrets reload");
+  return RN_OK;
+}
+
 /* Looks users up by name now: after the sandbox has begun, the machine's user databases cannot be
  * asked. */
 static int find_users(const struct rn_startup_source *src, struct rn_startup *s) {
   char why[512];
-  (void)src;
   const int err = rn_users_of_rules(&s->config.now.apps, s->app_users, why, sizeof(why));
   if (err != RN_OK)
     rn_error("%s", why);
-  return err;
+  return src->is_restart ? RN_OK : err;
 }
 
 int rn_startup_load(const struct rn_startup_source *src, struct rn_startup *out) {

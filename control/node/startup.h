@@ -41,6 +41,8 @@ struct rn_startup {
 struct rn_startup_source {
   int channel;             /* -1: the file system */
   const char *config_path; /* also the configuration's name in errors */
+  /* The node runs already. A secret or a user that has gone since is no reason to fail. */
+  bool is_restart;
 };
 
 /* Protects the memory of this process from others of its user, and from being swapped out. Call it

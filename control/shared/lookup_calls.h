@@ -35,6 +35,7 @@ static const struct rn_sys_call rn_lookup_calls[] = {
   RN_SYS_CALL(ppoll, "the same"),
   RN_SYS_CALL(restart_syscall, "after SIGSTOP and SIGCONT"),
   RN_SYS_CALL(write, "log lines"),
+  RN_SYS_CALL_IF(pwritev2, 0, 2, "log lines that must not wait"),
   RN_SYS_CALL(uname, "this machine's domain"),
   RN_SYS_CALL(getrandom, "IDs of questions; the choice among many addresses"),
   RN_SYS_CALL(clock_gettime, "where the vDSO cannot answer"),

@@ -12,6 +12,7 @@
  *                              <---  ATTACH port          -> REPLY with the XDP block list
  *                              <---  START + descriptors  -> REPLY with a descriptor, once started
  *                              <---  READY                (every lcore serves)
+ *                              <---  ALIVE                (its loop does not hang; no reply)
  *   ENDED (the data plane)     --->  control builds the next region: START
  *                              <---  DRAIN                (end the node: SHUTDOWN follows)
  *                              <---  ROTATE               -> REPLY: a new epoch is in the file
@@ -59,7 +60,7 @@ enum rn_parent_type {
   RN_PARENT_ATTACH, /* arg: port number */
   /* arg: lcore count. Descriptors: region, control's doorbell, one doorbell per lcore. */
   RN_PARENT_START,
-  /* End the running data plane, which serves an older configuration: ENDED follows. */
+  /* End the running data plane, which hangs or serves an older configuration: ENDED follows. */
   RN_PARENT_STOP,
   RN_PARENT_READY, /* no reply */
   RN_PARENT_DRAIN, /* end the node as SIGTERM does; no reply but SHUTDOWN */
@@ -107,6 +108,7 @@ enum rn_parent_type {
   /* Control asks: start rpcnet-export, in place of one that runs. The REPLY has one descriptor: the
    * channel of control/shared/export_msg.h. */
   RN_PARENT_EXPORT,
+  RN_PARENT_ALIVE, /* control sends it once a second. No reply */
   RN_PARENT_TYPE_COUNT
 };
 
@@ -198,7 +200,7 @@ static inline const char *rn_parent_type_name(uint32_t type) {
   static const char *const names[RN_PARENT_TYPE_COUNT] = {
     "NONE",  "OPEN",     "ATTACH",  "START",     "STOP",   "READY", "DRAIN",   "DRAINING", "ROTATE",
     "SAVE",  "LOOK",     "TAKEN",   "RESOLVE",   "HELLO",  "REPLY", "ENDED",   "SHUTDOWN", "RELOAD",
-    "OFFER", "REPLACED", "UPGRADE", "HAND_OVER", "PARCEL", "NEWS",  "METHODS", "EXPORT"
+    "OFFER", "REPLACED", "UPGRADE", "HAND_OVER", "PARCEL", "NEWS",  "METHODS", "EXPORT",   "ALIVE"
   };
   return type < RN_PARENT_TYPE_COUNT ? names[type] : "?";
 }

@@ -184,7 +184,7 @@ int rn_secret_file_make(const char *path, char *why, size_t why_bytes) {
 int rn_secret_file_rotate(const char *path, uint32_t *epoch, char *why, size_t why_bytes) {
   struct rn_secrets s;
   struct stat st;
-  int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+  int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
   if (fd < 0)
     return secret_fail(path, why, why_bytes);
   int err = rn_secret_file_check(fd, why, why_bytes);

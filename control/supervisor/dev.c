@@ -4,7 +4,9 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <stdio.h>
+#include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -239,7 +241,7 @@ static void put_config(FILE *f, const struct rn_dev *d, const struct addresses *
   for (const struct rn_addr *a = at->of; a < at->of + at->count; a++)
     fprintf(f, "%s'%s'", a > at->of ? ", " : "",
             inet_ntop(a->family == 6 ? AF_INET6 : AF_INET, a->ip, text, sizeof(text)));
-  fputs("]\ntls:\n", f);
+  fputs("]\ntls:\n  enforce_expiry: true\n", f);
   put_path(f, "cert", d->files.tls, "/" RN_DEV_CERT);
   put_path(f, "key", d->files.tls, "/" RN_DEV_KEY);
   if (d->director || d->join_port != 0) /* members know each other by their shared certificate */
@@ -326,5 +328,8 @@ void rn_dev_greet(const struct rn_dev *d, struct rn_parent_gateway *gateway) {
            "http://localhost:%u/reverse\n",
            gateway_port(d));
   putchar('\n');
+  /* As with the log, a reader that has stalled must not stop the node. */
+  if (poll(&(struct pollfd){ .fd = STDOUT_FILENO, .events = POLLOUT }, 1, 0) == 0)
+    __fpurge(stdout);
   fflush(stdout);
 }

@@ -168,7 +168,7 @@ static int start_control(struct rn_parent *p, uint64_t now_ns) {
     rn_upgrade_fail(p, "the new rpcnet-control cannot be started");
     return err;
   }
-  p->replaced = 0;
+  p->replaced = p->control_silent_s = 0;
   rn_parent_look_at_programs(p);
   if (p->replaced == 0) /* an upgrade may have made it so */
     tell_systemd(p);
@@ -566,6 +566,17 @@ static bool looks_at_files(const struct rn_parent *p) {
   return !p->stopping && p->ready_once && p->channel >= 0 && p->upgrade.step == RN_UPGRADE_IDLE;
 }
 
+/* Counts looks, not time, so that a pause of the whole node counts as one second. */
+static void look_at_control(struct rn_parent *p) {
+  const uint64_t most_s = p->cfg.node.hang_timeout_ns / RN_NS_PER_S;
+  if (most_s == 0 || ++p->control_silent_s <= most_s)
+    return;
+  rn_error("%s has made no progress for %u s (node.hang_timeout): killing it", p->control.name,
+           (unsigned int)most_s);
+  (void)rn_sys_pidfd_kill(p->control.pidfd, SIGKILL);
+  p->control_silent_s = 0;
+}
+
 static void on_time(struct rn_parent *p, uint64_t now_ns) {
   if (due(&p->upgrade.until_ns, now_ns))
     rn_upgrade_late(p);
@@ -596,6 +607,7 @@ static void on_time(struct rn_parent *p, uint64_t now_ns) {
   if (looks_at_files(p) && now_ns >= p->certs.look_ns) {
     look_at_certs(p, now_ns);
     rn_parent_look_at_programs(p);
+    look_at_control(p);
   }
 }
 
@@ -624,6 +636,9 @@ static int timeout_ms(const struct rn_parent *p, uint64_t now_ns) {
 }
 
 int rn_parent_run(struct rn_parent *p) {
+  signal(SIGPIPE, SIG_IGN); /* the reader of the log may end */
+  signal(SIGUSR1, SIG_IGN); /* scripts that rotate logs send these */
+  signal(SIGUSR2, SIG_IGN);
   reap(p); /* the rpcnetd before an upgrade may have taken a SIGCHLD with it */
   on_time(p, rn_sys_now_ns());
   while (!p->stopping || rn_child_running(&p->control) || rn_child_running(&p->dataplane)) {

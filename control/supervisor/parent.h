@@ -86,7 +86,8 @@ struct rn_parent {
   uint64_t dp_kill_at_ns;               /* 0: not set */
   uint64_t dp_term_at_ns;
   uint64_t control_kill_at_ns;
-  uint64_t drained_by_ns; /* stopping: the latest time that DRAINING may ask for; 0: none */
+  uint32_t control_silent_s; /* our looks, one a second, since control's start or its last ALIVE */
+  uint64_t drained_by_ns;    /* stopping: the latest time that DRAINING may ask for; 0: none */
 
   struct rn_port_attach
       port;        /* BPF links and UDP guards: they outlive control and the data plane */
@@ -134,8 +135,8 @@ int rn_parent_load_config(struct rn_parent *p);
  * why. */
 int rn_parent_restore_config(struct rn_parent *p, char *why, size_t why_bytes);
 /* Reads the configuration again, and offers it to control. look: only to say what would change.
- * asked: control asked for this, and gets the reasons for a refusal. Otherwise the reasons go to
- * stderr. */
+ * asked: control asked for this, and gets the reasons for a refusal. Otherwise the reasons are
+ * logged. */
 void rn_parent_look(struct rn_parent *p, bool look, bool asked);
 /* Calls rn_parent_look for the reloads that had to wait, if there are any. */
 void rn_parent_look_again(struct rn_parent *p);

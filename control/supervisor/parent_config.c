@@ -201,8 +201,10 @@ void rn_parent_look(struct rn_parent *p, bool look, bool asked) {
     drop_next(&p->next);
     if (asked)
       send_refusal(p, text != NULL ? text : "", len);
-    else
-      fprintf(stderr, "%s", text != NULL ? text : "");
+    for (char *rest = asked ? NULL : text, *line; (line = strsep(&rest, "\n")) != NULL;) {
+      if (line[0] != '\0')
+        rn_error("%s", line);
+    }
   }
   free(text);
 }

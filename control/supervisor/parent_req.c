@@ -109,8 +109,9 @@ static int open_cert(struct rn_parent *p, uint32_t file, const char *path,
 static int open_named(const char *path, enum rn_parent_file file, struct rn_parent_msg *r) {
   /* Applications may be able to put a link into the directory of their socket. */
   int fd = file == RN_PARENT_FILE_METHODS ? open_state(path, O_NOFOLLOW, r)
-           : file == RN_PARENT_FILE_STATE ? open_state(path, 0, r)
-                                          : open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+           : file == RN_PARENT_FILE_STATE
+               ? open_state(path, 0, r)
+               : open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
   if (fd < 0) {
     const int status = r->status;
     say_errno(r);
@@ -199,7 +200,8 @@ static void do_stop(struct rn_parent *p, const struct rn_parent_msg *m) {
   } else if (rn_child_running(&p->dataplane)) {
     rn_info("ending %s: rpcnet-control asks for it", p->dataplane.name);
     (void)rn_sys_pidfd_kill(p->dataplane.pidfd, SIGTERM);
-    p->dp_kill_at_ns = rn_sys_now_ns() + RN_PARENT_KILL_NS;
+    if (p->dp_kill_at_ns == 0)
+      p->dp_kill_at_ns = rn_sys_now_ns() + RN_PARENT_KILL_NS;
     r.status = RN_OK;
   }
   rn_parent_send(p, &r, NULL, 0);
@@ -311,6 +313,8 @@ void rn_parent_request(struct rn_parent *p, const struct rn_parent_msg *m, const
     do_stop(p, m);
   } else if (m->type == RN_PARENT_READY) {
     do_ready(p);
+  } else if (m->type == RN_PARENT_ALIVE) {
+    p->control_silent_s = 0;
   } else if (m->type == RN_PARENT_DRAIN) {
     rn_info("rpcnet-control asks for the end of the node");
     rn_parent_shutdown(p, 0);

@@ -28,6 +28,7 @@
 #include "sys/memfd.h"
 #include "sys/privs.h"
 #include "sys/process.h"
+#include "sys/stderr.h"
 #include "topo/blocks.h"
 #include "util/err.h"
 
@@ -321,6 +322,7 @@ int main(int argc, char **argv) {
   argp_err_exit_status = EXIT_CONFIG;
   argp_parse(&argp, argc, argv, 0, NULL, &args);
   rn_log_init("rpcnetd", RN_LOG_INFO);
+  rn_sys_stderr_own_terminal();
   rn_parent_init(&p, args.config);
   if (args.state_fd >= 0)
     return take_over(&p, &args);

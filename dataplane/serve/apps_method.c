@@ -159,7 +159,10 @@ static void on_gone(struct rn_timer *t) {
     return;
   }
   a->method_gone_ns = now;
+  const bool was_absent = m->handler.is_absent;
   m->handler.is_absent = true;
+  if (!was_absent)
+    rn_rpc_server_share_meters(a->env->rpc);
   const bool waits = m->state == METHOD_SERVED && now - m->gone_ns < grace_of(m);
   const uint64_t until_ns = m->gone_ns + (waits ? grace_of(m) : RN_CONFIG_KNOWN_NS);
   rn_wheel_set(a->wheel, t, MIN(until_ns, now + RN_CONFIG_RESTART_NS));
@@ -245,7 +248,10 @@ int apps_method_serve(struct apps *a, const struct attached *app, const struct r
     return err;
   rn_wheel_cancel(a->wheel, &m->gone);
   set_state(m, METHOD_SERVED);
-  m->handler.is_absent = false;
+  if (m->handler.is_absent) {
+    m->handler.is_absent = false;
+    rn_rpc_server_share_meters(a->env->rpc);
+  }
   rn_wait_method_serve(&m->wait, app->idx, s->group, s->places);
   apps_outliers_serves(a, app, m);
   a->apps[app->idx].has_declared |= rn_bitset_has(&m->wait.declared, app->idx);

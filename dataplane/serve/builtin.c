@@ -292,13 +292,21 @@ static void tell_counters(struct rn_call *c, const uint8_t *params, size_t len) 
 }
 
 static const struct rn_handler unary[] = {
-  { .name = "echo", .early = true, .request = echo },
-  { .name = "binary_echo", .early = true, .request = echo },
-  { .name = "reverse", .early = true, .request = reverse, .timer = reverse_slice },
-  { .name = "compute", .early = true, .request = compute, .timer = compute_slice },
-  { .name = "add", .early = true, .request = builtin_add },
-  { .name = "sleep", .request = sleep_call, .timer = rn_call_reply_params },
-  { .name = "fail", .request = builtin_fail },
+  { .name = "echo", .stands_in = true, .early = true, .request = echo },
+  { .name = "binary_echo", .stands_in = true, .early = true, .request = echo },
+  { .name = "reverse",
+    .stands_in = true,
+    .early = true,
+    .request = reverse,
+    .timer = reverse_slice },
+  { .name = "compute",
+    .stands_in = true,
+    .early = true,
+    .request = compute,
+    .timer = compute_slice },
+  { .name = "add", .stands_in = true, .early = true, .request = builtin_add },
+  { .name = "sleep", .stands_in = true, .request = sleep_call, .timer = rn_call_reply_params },
+  { .name = "fail", .stands_in = true, .request = builtin_fail },
   { .name = "health", .early = true, .request = health },
   { .name = "ready", .early = true, .request = ready },
   { .name = RN_COUNTERS_METHOD, .request = tell_counters },
@@ -318,9 +326,10 @@ static_assert(DECLARED == RN_BUILTIN_COUNT, "lib/schema/methods.def");
 
 int rn_builtin_add(struct rn_rpc_server *v, struct rn_builtin_info *info) {
   rn_rpc_server_set_user(v, info);
+  info->server = v;
   int err = RN_OK;
   for (size_t i = 0; i < UNARY_COUNT && err == RN_OK; i++) {
-    if (rn_builtin_is(unary[i].name, !info->no_examples))
+    if (!info->no_examples || !unary[i].stands_in)
       err = rn_rpc_server_add(v, &unary[i]);
   }
   if (info->no_examples)
@@ -376,8 +385,23 @@ static int init(void *self, const struct rn_module_env *env, void *shared) {
   return rn_builtin_add(env->rpc, info);
 }
 
+static void remove_taken(struct rn_rpc_server *v, uint64_t set, const struct rn_handler *of,
+                         size_t count) {
+  for (const struct rn_handler *h = of; h < of + count; h++) {
+    if ((set & rn_example_bit(h->name, strlen(h->name))) != 0)
+      (void)rn_rpc_server_remove(v, h); /* it may be gone already */
+  }
+}
+
 static int message(void *self, const struct rn_msg *m) {
   struct rn_builtin_info *info = self;
+  if (m->type == RN_MSG_EXAMPLES_TAKEN) {
+    const uint64_t set = m->examples_taken.set;
+    remove_taken(info->server, set, unary, UNARY_COUNT);
+    remove_taken(info->server, set, rn_builtin_streaming, rn_builtin_streaming_count);
+    remove_taken(info->server, set, &rn_builtin_inference, 1);
+    return RN_OK;
+  }
   if (m->type == RN_MSG_CTL_DRAIN) { /* calls are refused from now on */
     info->ready = false;
     return RN_OK;
@@ -397,7 +421,8 @@ const struct rn_module rn_module_builtin = {
   .name = "built-in methods",
   .footprint = footprint,
   .init = init,
-  .messages = RN_MODULE_WANTS(CTL_DRAIN) | RN_MODULE_WANTS(DIRECTOR_LIST),
+  .messages =
+      RN_MODULE_WANTS(CTL_DRAIN) | RN_MODULE_WANTS(DIRECTOR_LIST) | RN_MODULE_WANTS(EXAMPLES_TAKEN),
   .message = message,
   .configure = configure,
   .publish = publish,

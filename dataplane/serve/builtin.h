@@ -11,6 +11,7 @@
 /* What the methods health and ready answer, read at each call. On an lcore this is the object of
  * rn_module_builtin, and other modules keep it up to date. */
 struct rn_builtin_info {
+  struct rn_rpc_server *server; /* set by rn_builtin_add */
   const char *version;
   char label[256];   /* what Inference.generate calls this node: its id in the cluster */
   uint64_t start_ns; /* of the clock that drives the server */

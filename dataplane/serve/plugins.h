@@ -17,8 +17,5 @@ int rn_plugins_load(int fd, const char *path, char *why, size_t why_bytes);
 int rn_plugins_add(const struct rpcnet_plugin *plugin, const char *path, char *why,
                    size_t why_bytes);
 
-/* Lets the plugins that are added from now on take the names of the example methods. */
-void rn_plugins_free_examples(void);
-
 /* For tests: forgets all plugins. No lcore may use them any more. */
 void rn_plugins_forget(void);

@@ -36,10 +36,8 @@ static const char *name_fault(const char *name, size_t least) {
   const size_t len = strlen(name);
   if (len < least || len > RN_WIRE_NAME_BYTES_MAX || !rn_text_printable(name, len))
     return "a name has 1 to 1,023 printable bytes, that of a streaming method at least 3";
-  if (rn_builtin_keeps(name, !plugins_table.no_examples))
-    return rn_builtin_keeps(name, false)
-               ? "the name is taken by a built-in method"
-               : "the name is taken by a built-in method, unless rpc.examples is false";
+  if (rn_builtin_keeps(name))
+    return "the name is taken by a built-in method";
   if (is_declared(name))
     return "the name is taken by a plugin";
   if (plugins_table.decl_count == PLUGINS_METHODS_MAX)
@@ -185,10 +183,7 @@ int rn_plugins_load(int fd, const char *path, char *why, size_t why_bytes) {
   return rn_plugins_add(plugin, path, why, why_bytes);
 }
 
-void rn_plugins_free_examples(void) { plugins_table.no_examples = true; }
-
 void rn_plugins_forget(void) {
-  plugins_table.no_examples = false;
   plugins_table.count = plugins_table.decl_count = 0;
   plugins_table.strays = 0;
 }

@@ -31,7 +31,6 @@ struct plugin_decl {
 /* Written at start. Later only strays changes. */
 extern struct plugin_table {
   uint32_t count, decl_count;
-  bool no_examples; /* rpc.examples is false */
   struct {
     const char *name, *path;
     bool takes_empty; /* its ABI has empty items */

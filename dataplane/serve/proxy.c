@@ -24,7 +24,6 @@
 #define DIVIDE_FROM    256U
 #define PART_LEAST     32U
 #define AFFINITY_BYTES 64u /* first bytes of the parameters that go into the affinity key */
-#define REFRESH_NS     UINT64_C(250000000)  /* of the workers' meters */
 #define REFUSER_NS     UINT64_C(5000000000) /* a caller asks for the description at once */
 /* A worker's meter counts a call as timed out if it is given up after this long in silence. */
 #define MUTE_CALL_NS   UINT64_C(50000000)
@@ -96,6 +95,13 @@ static uint64_t on_gone(void *ctx, const struct rn_forward_question *q) {
                              q->method_bytes);
 }
 
+static struct slot *slot_take(struct rn_proxy *f, uint32_t *worker) {
+  struct slot *s = rn_slab_take(f->slots);
+  RN_ASSERT(s != NULL); /* there are more than two for each call */
+  *worker = rn_slab_idx(f->slots, s);
+  return s;
+}
+
 static int pick(struct rn_proxy *f, const struct rn_forward_question *q, uint32_t *worker,
                 struct rn_addr *addr) {
   struct route *r = route_of(q->route);
@@ -106,11 +112,8 @@ static int pick(struct rn_proxy *f, const struct rn_forward_question *q, uint32_
     hear_outcomes(f);
   if (awaits_better(b, q->choice))
     return RN_ERR_NOENT;
-  for (uint32_t i = 0; i < q->tried_count; i++) {
-    const struct slot *s = slot_of(f, q->tried[i]);
-    if (s != NULL)
-      rn_bal_tried_add(&tried, s->ticket.key);
-  }
+  for (uint32_t i = 0; i < q->tried_count; i++)
+    rn_bal_tried_add(&tried, q->tried[i]);
   if (q->tried_count > 0 && q->choice != NULL)
     tried.seeks = q->choice->job->was_unknown && on_gone(f, q) == 0;
   if (rn_bal_uses_affinity(b) && *q->memo == 0)
@@ -131,7 +134,6 @@ static int pick(struct rn_proxy *f, const struct rn_forward_question *q, uint32_
   if (err != RN_OK)
     return err;
   struct slot *s = slot_take(f, worker);
-  RN_ASSERT(s != NULL); /* there are more than two for each call */
   s->ticket = t;
   s->route = (uint16_t)(r - f->routes);
   s->first = q->tried_count == 0;
@@ -193,9 +195,7 @@ static int on_pick_leaver(void *ctx, const struct rn_forward_question *q, uint32
   if (w == NULL || on_is_offered(f, q) || rn_pool_get(f->pool, &w->addr, NULL, &c) != RN_OK)
     return RN_ERR_NOENT;
   struct slot *s = slot_take(f, worker);
-  RN_ASSERT(s != NULL);
   *s = (struct slot){ .ticket = { .key = w->key, .begin_ns = now_ns },
-                      .used = s->used,
                       .route = (uint16_t)(route_of(q->route) - f->routes),
                       .meter_idx = rn_worker_meters_begin(&f->meters, w),
                       .to_leaver = true };
@@ -204,7 +204,8 @@ static int on_pick_leaver(void *ctx, const struct rn_forward_question *q, uint32
 }
 
 static uint64_t on_key(void *ctx, uint32_t worker) {
-  return ((struct rn_proxy *)ctx)->slots[worker & SLOT_MASK].ticket.key;
+  const struct slot *s = rn_slab_at(((struct rn_proxy *)ctx)->slots, worker);
+  return s->ticket.key;
 }
 
 static void on_waited(void *ctx, uint64_t ns) {
@@ -213,7 +214,7 @@ static void on_waited(void *ctx, uint64_t ns) {
 
 static void on_starved(void *ctx, uint32_t worker, uint64_t since_ns) {
   struct rn_proxy *f = ctx;
-  struct slot *s = &f->slots[worker & SLOT_MASK];
+  struct slot *s = rn_slab_at(f->slots, worker);
   struct rn_bal *b = f->routes[s->route].bal;
   const uint64_t ejections = rn_bal_stats(b)->ejected;
   if (rn_bal_starved(b, &s->ticket, since_ns, rn_wheel_now(f->wheel)))
@@ -221,7 +222,7 @@ static void on_starved(void *ctx, uint32_t worker, uint64_t since_ns) {
   if (rn_bal_stats(b)->ejected != ejections)
     rn_worker_meters_ejected(&f->meters, s->meter_idx);
   rn_worker_meters_end(&f->meters, s->meter_idx, 0);
-  slot_give(f, worker);
+  rn_slab_give(f->slots, s);
 }
 
 static const struct rn_rpc_watch *on_watch(void *ctx) {
@@ -265,7 +266,7 @@ static void note_refuser(struct rn_proxy *f, const struct rn_bal_ticket *t) {
 
 static bool on_replied(void *ctx, uint32_t worker, const struct rn_forward_reply *r) {
   struct rn_proxy *f = ctx;
-  struct slot *s = &f->slots[worker & SLOT_MASK];
+  struct slot *s = rn_slab_at(f->slots, worker);
   struct rn_bal *b = f->routes[s->route].bal;
   s->mute = false;
   if (s->to_leaver)
@@ -293,7 +294,7 @@ static bool on_replied(void *ctx, uint32_t worker, const struct rn_forward_reply
 
 static void on_reported(void *ctx, uint32_t worker, uint32_t open_calls, uint64_t latency_ns) {
   struct rn_proxy *f = ctx;
-  const struct slot *s = &f->slots[worker & SLOT_MASK];
+  const struct slot *s = rn_slab_at(f->slots, worker);
   if (!s->to_leaver)
     rn_bal_reported(f->routes[s->route].bal, &s->ticket,
                     (struct rn_bal_report){ open_calls, latency_ns }, rn_wheel_now(f->wheel));
@@ -316,13 +317,12 @@ static void on_ended(void *ctx, uint32_t worker, enum rn_forward_outcome how, ui
     [RN_FORWARD_DROPPED] = RN_BAL_GIVEN_UP,
   };
   struct rn_proxy *f = ctx;
-  struct slot *s = &f->slots[worker & SLOT_MASK];
+  struct slot *s = rn_slab_at(f->slots, worker);
   struct rn_bal *b = f->routes[s->route].bal;
   const uint64_t now_ns = rn_wheel_now(f->wheel);
-  RN_ASSERT(slot_of(f, worker) == s);
   if (s->to_leaver) {
     rn_worker_meters_end(&f->meters, s->meter_idx, latency_ns);
-    slot_give(f, worker);
+    rn_slab_give(f->slots, s);
     return;
   }
   if (s->timed_out)
@@ -347,7 +347,7 @@ static void on_ended(void *ctx, uint32_t worker, enum rn_forward_outcome how, ui
                        latency_ns == 0 && how == RN_FORWARD_LATE ? now_ns - s->ticket.begin_ns
                                                                  : latency_ns);
   learn_delay(f, s, how, latency_ns, now_ns);
-  slot_give(f, worker);
+  rn_slab_give(f->slots, s);
 }
 
 static bool on_retry(void *ctx, struct rn_forward_route *route) {
@@ -396,6 +396,9 @@ static struct rn_forward_limits forward_limits(const struct rn_topo *t) {
                                      .conns = t->config.limits.connections };
 }
 
+/* A call has two tries at once, and picks the worker of a third before one of them ends. */
+static uint32_t slot_count(const struct rn_topo *t) { return 3 * forward_limits(t).calls; }
+
 struct layout {
   size_t hedges, pool, forward, slots, total;
 };
@@ -407,7 +410,7 @@ static struct layout layout_of(const struct rn_topo *t) {
   l.pool = (l.hedges + RN_DIRECTOR_PLACES * sizeof(struct rn_hedge) + 63) & ~(size_t)63;
   l.forward = l.pool + rn_upstream_footprint(t);
   l.slots = l.forward + rn_forward_footprint(&fl);
-  l.total = (l.slots + SLOTS * sizeof(struct slot) + 63) & ~(size_t)63;
+  l.total = l.slots + rn_slab_footprint(sizeof(struct slot), slot_count(t));
   return l;
 }
 
@@ -457,7 +460,7 @@ void rn_proxy_changed(struct rn_proxy *f, uint32_t place) {
   rn_upstream_revive(f->pool, workers_of(f, place));
   rn_forward_changed(f->forward);
   keep_warm(f);
-  rn_worker_meters_assign(&f->meters, f->in_use, f->in_use_count);
+  proxy_meters_of_workers(f);
 }
 
 static void begin_route(struct rn_proxy *f, uint32_t place, const struct rn_config_route *cfg) {
@@ -471,8 +474,7 @@ static void begin_route(struct rn_proxy *f, uint32_t place, const struct rn_conf
                                .counts = place * RN_LOAD_SLOTS_MAX,
                                .in_flight = rn_director_share(f->director, place),
                                .metering = metering,
-                               .meter_idx =
-                                   rn_metering_find(metering, RN_METER_FORWARDED, cfg->method),
+                               .meter_idx = r->to.meter_idx,
                                .has_many = strchr(cfg->method, '*') != NULL,
                                .calls = calls },
                        .bal = rn_director_bal(f->director, place) };
@@ -515,7 +517,7 @@ static void take_routes(struct rn_proxy *f) {
     if (cfg != NULL)
       f->in_use[f->in_use_count++] = f->routes[i].bal;
   }
-  rn_worker_meters_assign(&f->meters, f->in_use, f->in_use_count);
+  proxy_meters_of_routes(f);
   rn_rpc_server_divert(f->env->rpc, f->in_use_count > 0 ? rn_forward_diversion(f->forward) : NULL);
 }
 
@@ -531,10 +533,8 @@ int rn_proxy_init(void *mem, const struct rn_module_env *env, struct rn_director
   *f = (struct rn_proxy){ .env = env,
                           .director = director,
                           .wheel = rn_quic_wheel(env->quic),
-                          .hedges = (struct rn_hedge *)(void *)(base + l.hedges),
-                          .slots = (struct slot *)(void *)(base + l.slots),
-                          .free_first = UINT32_MAX,
-                          .free_last = UINT32_MAX };
+                          .hedges = (struct rn_hedge *)(void *)(base + l.hedges) };
+  rn_slab_init(base + l.slots, sizeof(struct slot), slot_count(env->topo), &f->slots);
   if (shared != NULL && env->topo->lcore_count > 1)
     f->budgets = (void *)((uint8_t *)shared + budgets_at(env->topo));
   rn_worker_meters_init(&f->meters, &env->page->workers);
@@ -584,14 +584,7 @@ uint64_t rn_proxy_refuser(const struct rn_proxy *f, uint32_t idx, const char *me
 }
 
 int rn_proxy_check(const struct rn_proxy *f) {
-  uint32_t free_count = 0;
-  for (uint32_t at = f->free_first; at != UINT32_MAX; at = f->slots[at].next) {
-    if (at >= f->fresh || ++free_count > f->fresh)
-      return RN_ERR_STATE;
-  }
-  if (free_count + f->seats_used != f->fresh || rn_pool_check(f->pool) != RN_OK)
-    return RN_ERR_STATE;
-  return rn_forward_check(f->forward);
+  return rn_pool_check(f->pool) == RN_OK ? rn_forward_check(f->forward) : RN_ERR_STATE;
 }
 
 /* ---- the module ---- */
@@ -662,10 +655,7 @@ static int message(void *self, const struct rn_msg *m) {
 
 static void publish(void *self, struct rn_lcore_stats *out) {
   struct rn_proxy *f = self;
-  if (rn_wheel_now(f->wheel) - f->refreshed_ns >= REFRESH_NS) {
-    f->refreshed_ns = rn_wheel_now(f->wheel);
-    rn_worker_meters_refresh(&f->meters, f->in_use, f->in_use_count, f->pool, f->refreshed_ns);
-  }
+  proxy_meters_refresh(f);
   const struct rn_forward_stats *s = rn_forward_stats(f->forward);
   static_assert(sizeof(*s) == sizeof(out->forward), "made from the same list");
   memcpy(&out->forward, s, sizeof(*s));

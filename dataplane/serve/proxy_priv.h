@@ -6,17 +6,11 @@
 #include "dataplane/serve/proxy.h"
 #include "dataplane/serve/worker_meters.h"
 #include "util/layout.h"
+#include "util/slab.h"
 
-#define SEAT_BITS 20u
-#define SLOT_MASK ((1u << SEAT_BITS) - 1)
-#define SLOTS     (1u << 18) /* two for each call, and more, so that a place is not reused soon */
-
-/* One try of a call at a worker. Its number holds the place and how often that place was used, so
- * an old number is recognised as invalid. Places are reused in FIFO order. */
+/* One try of a call at a worker. Its index is what struct rn_forward_ops calls a worker. */
 struct slot {
   struct rn_bal_ticket ticket;
-  uint32_t used; /* how often */
-  uint32_t next; /* the next free place */
   uint16_t route;
   uint16_t meter_idx; /* of the worker */
   bool first;         /* the call's first worker */
@@ -44,14 +38,12 @@ struct rn_proxy {
   struct route routes[RN_DIRECTOR_PLACES]; /* by their places at the director */
   struct rn_hedge *hedges;          /* of each route; used where a percentile is configured */
   struct rn_budget_shared *budgets; /* of each route; NULL: there is one lcore */
-  struct slot *slots;
-  uint32_t free_first, free_last, fresh; /* UINT32_MAX: none */
-  uint32_t seats_used;
+  struct rn_slab *slots;
   struct rn_bal *in_use[RN_DIRECTOR_PLACES]; /* the balancers of the routes that are used */
   uint32_t in_use_count;
   struct rn_worker_meters meters;
-  uint64_t refreshed_ns;
-  struct rn_outcomes outcomes; /* `scope` is a route's place */
+  uint64_t refreshed_ns, sweep_ns; /* proxy_meters.c: the last refresh; the next sweep */
+  struct rn_outcomes outcomes;     /* `scope` is a route's place */
   uint64_t name_seed;
   struct rn_leavers leavers;
   struct refuser {
@@ -59,44 +51,12 @@ struct rn_proxy {
   } refusers[RN_PROXY_REFUSERS]; /* the newest first */
 };
 
-/* ---- slots ---- */
+/* ---- proxy_meters.c ---- */
 
-static inline struct slot *slot_take(struct rn_proxy *f, uint32_t *number) {
-  uint32_t place = f->free_first;
-  if (f->fresh < SLOTS) {
-    place = f->fresh++;
-    f->slots[place] = (struct slot){ 0 };
-  } else if (place == UINT32_MAX) {
-    return NULL;
-  } else {
-    f->free_first = f->slots[place].next;
-    f->free_last = f->free_first != UINT32_MAX ? f->free_last : UINT32_MAX;
-  }
-  if (f->free_first != UINT32_MAX) /* it was free for longest, so it is not in the cache */
-    __builtin_prefetch(&f->slots[f->free_first]);
-  struct slot *s = &f->slots[place];
-  s->used++;
-  *number = place | s->used << SEAT_BITS;
-  f->seats_used++;
-  return s;
-}
-
-static inline void slot_give(struct rn_proxy *f, uint32_t number) {
-  const uint32_t place = number & SLOT_MASK;
-  f->slots[place].next = UINT32_MAX;
-  if (f->free_last != UINT32_MAX)
-    f->slots[f->free_last].next = place;
-  else
-    f->free_first = place;
-  f->free_last = place;
-  f->seats_used--;
-}
-
-/* The slot with this number; NULL: another call has used it since. */
-static inline const struct slot *slot_of(const struct rn_proxy *f, uint32_t number) {
-  const struct slot *s = &f->slots[number & SLOT_MASK];
-  return (number ^ s->used << SEAT_BITS) >> SEAT_BITS == 0 ? s : NULL;
-}
+/* Call these when the workers or the routes have changed, and when the lcore publishes. */
+void proxy_meters_of_workers(struct rn_proxy *f);
+void proxy_meters_of_routes(struct rn_proxy *f);
+void proxy_meters_refresh(struct rn_proxy *f);
 
 /* ---- the memory that the lcores share ---- */
 

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define GONE_KEPT 64u
+
 void rn_worker_meters_init(struct rn_worker_meters *m, struct rn_meters *table) {
   memset(m, 0, sizeof(*m));
   m->of = table->of;
@@ -20,16 +22,18 @@ static uint16_t find(const struct rn_worker_meters *m, const struct rn_bal_worke
   return RN_METER_OTHER;
 }
 
-/* An unused meter, else that of a worker that has left. */
+/* An unused meter, or that of the worker that has left first. Workers that come back have their
+ * counts, but passing ones do not touch the whole table. */
 static uint16_t find_free(const struct rn_worker_meters *m) {
-  uint16_t found = RN_METER_OTHER;
+  uint16_t oldest = RN_METER_OTHER, gone = 0;
   for (uint16_t i = 1; i < RN_METERS; i++) {
-    if (m->workers[i].key == 0)
-      return i;
-    if (!m->workers[i].present && m->workers[i].in_flight == 0)
-      found = i;
+    const struct rn_metered_worker *w = &m->workers[i];
+    if (w->key == 0)
+      return gone < GONE_KEPT ? i : oldest;
+    if (!w->present && w->in_flight == 0 && (gone++ == 0 || w->round < m->workers[oldest].round))
+      oldest = i;
   }
-  return found;
+  return oldest;
 }
 
 /* adds: a worker without a meter gets one. Returns whether that is worth trying again. */
@@ -48,6 +52,7 @@ static bool assign(struct rn_worker_meters *m, const struct rn_worker_set *set,
     return !adds;
   m->workers[idx].label.addr = w->addr;
   m->workers[idx].present = true;
+  m->workers[idx].round = m->rounds;
   return true;
 }
 
@@ -68,6 +73,7 @@ void rn_worker_meters_assign(struct rn_worker_meters *m, struct rn_bal *const *r
                              size_t count) {
   for (size_t i = 0; i < RN_METERS; i++)
     m->workers[i].present = false;
+  m->rounds++;
   assign_all(m, routes, count, false);
   m->workers[RN_METER_OTHER].present = !assign_all(m, routes, count, true);
 }

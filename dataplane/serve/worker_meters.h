@@ -12,10 +12,12 @@ struct rn_worker_meters {
   struct rn_metered_worker {
     uint64_t key; /* 0: none */
     struct rn_meter_label label;
+    uint64_t round; /* the last in which a route had it */
     uint32_t in_flight;
     bool present; /* a route has it */
     bool shown;   /* its meter has a label */
   } workers[RN_METERS];
+  uint64_t rounds;                     /* of rn_worker_meters_assign */
   uint16_t by_slot[RN_DIRECTOR_SLOTS]; /* a guess: the key has to be the same */
 };
 

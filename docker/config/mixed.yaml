@@ -10,6 +10,7 @@ port:
 tls:
   cert: /etc/rpcnet/tls/node.crt
   key: /etc/rpcnet/tls/node.key
+  enforce_expiry: true
 
 cluster:
   enabled: true

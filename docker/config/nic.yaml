@@ -15,3 +15,4 @@ memory:
 tls:
   cert: /etc/rpcnet/tls/node.crt
   key: /etc/rpcnet/tls/node.key
+  enforce_expiry: true

@@ -11,3 +11,4 @@ port:
 tls:
   cert: /etc/rpcnet/tls/node.crt
   key: /etc/rpcnet/tls/node.key
+  enforce_expiry: true

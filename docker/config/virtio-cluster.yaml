@@ -17,6 +17,7 @@ lcores:
 tls:
   cert: /etc/rpcnet/tls/node.crt
   key: /etc/rpcnet/tls/node.key
+  enforce_expiry: true
   ca: /etc/rpcnet/tls/node.crt # all nodes share this self-signed certificate
 
 rpc:

@@ -12,6 +12,7 @@ port:
 tls:
   cert: /etc/rpcnet/tls/node.crt
   key: /etc/rpcnet/tls/node.key
+  enforce_expiry: true
   ca: /etc/rpcnet/tls/node.crt # all nodes share this self-signed certificate
 
 rpc:

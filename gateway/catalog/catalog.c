@@ -19,12 +19,14 @@
 #define STALE_NS     (10 * RN_NS_PER_S)
 #define ANSWER_MS    (RN_GW_CONNECT_MS + 5000) /* the error of the connection says more */
 #define METHODS_MOST (2 * (size_t)RN_DESCRIBE_LINES_MAX)
+#define GONE_LEAST   256u /* methods that are remembered after lists have dropped them */
 
 struct rn_gw_method {
   struct rn_gw_loop *loop;
   bool unary, streaming, typed, listed, doubted;
-  bool absent;  /* the latest list says only that its service has gone */
-  bool is_away; /* as the last answer about its description says */
+  bool absent;      /* the latest list says only that its service has gone */
+  bool is_away;     /* as the last answer about its description says */
+  uint64_t seen_ns; /* when it was last listed, or answered since then; 0: it never was listed */
   struct rn_gw_question description, search;
   struct rn_gw_types *types;
   struct rn_gw_versions versions, found; /* by the last search, and by the one that runs */
@@ -71,12 +73,17 @@ static struct rn_gw_method *look_up(const struct rn_gw_catalog *c, const char *n
   return m != NULL && strncmp(m->name, name, len) == 0 && m->name[len] == '\0' ? m : NULL;
 }
 
-static void forget_unlisted(struct rn_gw_catalog *c) {
+static bool may_forget(const struct rn_gw_method *m) {
+  return !m->listed && m->description.upstream == NULL && m->search.upstream == NULL;
+}
+
+/* Forgets those that were last seen between these times, or at them. */
+static void forget_unlisted(struct rn_gw_catalog *c, uint64_t from_ns, uint64_t to_ns) {
   size_t kept = 0;
   for (size_t i = 0; i < c->count; i++) {
     struct rn_gw_method *m = c->methods[i];
     RN_ASSERT(m != NULL);
-    if (m->listed || m->description.upstream != NULL || m->search.upstream != NULL) {
+    if (!may_forget(m) || m->seen_ns < from_ns || m->seen_ns > to_ns) {
       c->methods[kept++] = m;
       continue;
     }
@@ -89,6 +96,24 @@ static void forget_unlisted(struct rn_gw_catalog *c) {
   c->count = kept;
 }
 
+/* Deployments with new names leave their old ones behind. All workers may also be away at once, so
+ * there is room for the longest list. */
+static void forget_oldest(struct rn_gw_catalog *c) {
+  uint64_t oldest_ns = UINT64_MAX;
+  size_t gone = 0, listed = 0;
+  for (size_t i = 0; i < c->count; i++) {
+    const struct rn_gw_method *m = c->methods[i];
+    listed += m->listed || m->absent;
+    if (m->seen_ns == 0 || m->absent || !may_forget(m))
+      continue;
+    gone++;
+    oldest_ns = MIN(oldest_ns, m->seen_ns);
+  }
+  c->most_listed = MAX(c->most_listed, listed);
+  if (gone > c->most_listed + GONE_LEAST)
+    forget_unlisted(c, oldest_ns, oldest_ns);
+}
+
 /* NULL: there is no room. */
 static struct rn_gw_method *method_of(struct rn_gw_loop *l, const char *name, size_t len) {
   struct rn_gw_catalog *c = &l->catalog;
@@ -99,7 +124,7 @@ static struct rn_gw_method *method_of(struct rn_gw_loop *l, const char *name, si
     c->methods = (struct rn_gw_method **)calloc(METHODS_MOST, sizeof(struct rn_gw_method *));
   if (c->methods != NULL && c->count == METHODS_MOST) {
     rn_gw_count(l, RN_GW_LIMIT_METHODS);
-    forget_unlisted(c);
+    forget_unlisted(c, 0, UINT64_MAX);
   }
   m = c->methods != NULL && c->count < METHODS_MOST ? calloc(1, sizeof(*m) + len + 1) : NULL;
   if (m == NULL)
@@ -203,6 +228,7 @@ static void take_method(struct rn_gw_loop *l, const struct rn_listed *line) {
   m->unary = (m->listed && m->unary) || line->kind == RN_LISTED_UNARY;
   m->streaming = (m->listed && m->streaming) || line->kind == RN_LISTED_STREAM;
   m->typed = line->typed || ((line->absent || m->listed) && m->typed);
+  m->seen_ns = rn_gw_now(l);
   m->absent = line->absent;
   m->listed = !line->absent;
   m->doubted = false;
@@ -221,6 +247,7 @@ static void take_list(struct rn_gw_loop *l, const char *list, size_t len) {
     if (line.kind == RN_LISTED_UNARY || line.kind == RN_LISTED_STREAM)
       take_method(l, &line);
   }
+  forget_oldest(c);
   const struct rn_gw_method *own = look_up(c, RN_DESCRIBE_METHOD, strlen(RN_DESCRIBE_METHOD));
   c->tells = own != NULL && own->listed && own->streaming;
   if (c->tells)
@@ -305,6 +332,7 @@ void rn_gw_catalog_init(struct rn_gw_catalog *c) {
   rn_timer_init(&c->timer, on_timer);
   rn_timer_init(&c->doubt_timer, on_doubt_over);
   rn_list_init(&c->waiting);
+  rn_gw_watch_init(&c->watch);
 }
 
 /* ---- descriptions ---- */
@@ -468,6 +496,7 @@ void rn_gw_catalog_prefer(struct rn_gw_loop *l, const char *method, struct rn_gw
 
 bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
                         struct rn_gw_found *out) {
+  l->catalog.watch.is_used = true;
   const struct rn_gw_question *q = &l->catalog.list;
   if (l->catalog.is_unreached && q->trouble != NULL) {
     *out = (struct rn_gw_found){ .trouble = q->trouble };
@@ -497,6 +526,7 @@ bool rn_gw_catalog_find(struct rn_gw_loop *l, const struct rn_gw_wish *wish,
 void rn_gw_catalog_learn(struct rn_gw_loop *l, const char *method) {
   struct rn_gw_method *m = method_of(l, method, strlen(method));
   if (m != NULL && !m->listed) {
+    m->seen_ns = m->seen_ns != 0 ? rn_gw_now(l) : 0;
     m->unary = m->unary || !m->streaming;
     m->doubted = false;
   }

@@ -61,7 +61,7 @@ struct rn_gw_catalog {
   bool has_unlisted; /* some have, but list nothing */
   bool has_services; /* it has a method of an application or a plugin */
   struct rn_gw_method **methods; /* by name */
-  size_t count;
+  size_t count, most_listed;
   struct rn_list waiting; /* exchanges, by their run_node */
 };
 

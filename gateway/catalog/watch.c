@@ -2,7 +2,10 @@
 #include "gateway/catalog/watch.h"
 
 #include "gateway/upstream.h"
+#include "sys/clock.h"
 #include "wire/describe.h"
+
+#define UNUSED_NS (30 * RN_NS_PER_S)
 
 void rn_gw_watch_close(struct rn_gw_loop *l) {
   struct rn_gw_catalog_watch *w = &l->catalog.watch;
@@ -33,10 +36,23 @@ static void on_ready(void *user, struct rpcnet_stream *s) {
   }
 }
 
+static void on_timer(struct rn_timer *t) {
+  struct rn_gw_loop *l = RN_LIST_ENTRY(t, struct rn_gw_loop, catalog.watch.timer);
+  if (l->catalog.watch.is_used)
+    rn_wheel_set(&l->wheel, t, rn_gw_now(l) + UNUSED_NS);
+  else
+    rn_gw_watch_close(l);
+  l->catalog.watch.is_used = false;
+}
+
+void rn_gw_watch_init(struct rn_gw_catalog_watch *w) { rn_timer_init(&w->timer, on_timer); }
+
 void rn_gw_watch_open(struct rn_gw_loop *l) {
   struct rn_gw_catalog_watch *w = &l->catalog.watch;
   if (w->stream != NULL)
     return;
+  if (l->options->dev_fds != 0 && !rn_timer_is_set(&w->timer))
+    rn_wheel_set(&l->wheel, &w->timer, rn_gw_now(l) + UNUSED_NS);
   w->upstream = rn_gw_upstream_take(l);
   w->stream = rpcnet_stream_open_with(w->upstream->client, RN_DESCRIBE_METHOD, NULL, on_ready, l);
   if (w->stream != NULL)

@@ -224,7 +224,8 @@ struct rpcnet_client_options {
   const char *server_name;
 
   /* Files with this client's own certificate and its private key, in PEM, for servers that ask for
-   * one. Other certificates of the chain follow the client's own. Default: none */
+   * one. Other certificates of the chain follow the client's own. These files and `ca` are read
+   * again when they change. Default: none */
   const char *cert;
   const char *key;
 

@@ -83,7 +83,7 @@ struct rpcnet_test_options {
    * the last one. They may take 328 bytes, each with its NUL. Default: no certificate */
   const char *const *caller_names;
 
-  /* 1 stands for a node with rpc.examples false: the service may use names such as "echo". */
+  /* Has no effect: a service may always use the name of an example, such as "echo". */
   uint64_t no_examples;
 };
 

@@ -320,7 +320,7 @@ void rn_chain_judge(const struct rn_chain_case *c, struct rn_chain_verdict *out)
                            .own = path_of(file, NULL, c),
                            .anchored = path_of(file, anchors, c),
                            .v = out };
-  *out = (struct rn_chain_verdict){ .changes_s = INT64_MAX };
+  *out = (struct rn_chain_verdict){ .judged_s = c->now_s, .changes_s = INT64_MAX };
   if (length(&t.own) > 0) {
     note_times(&t, c->now_s);
     judge_errors(&t);
@@ -350,10 +350,13 @@ bool rn_chain_may_replace(const struct rn_chain_verdict *next,
   return next->level != RN_CHAIN_FAULT || strcmp(next->text, in_use->text) == 0;
 }
 
+int64_t rn_cert_end_s(const X509 *cert, int64_t end_s) {
+  const int64_t cert_s = seconds_of(X509_get0_notAfter(cert));
+  return cert_s < end_s ? cert_s : end_s;
+}
+
 int64_t rn_chain_end_s(const STACK_OF(X509) * certs, int64_t end_s) {
-  for (int i = 0; i < sk_X509_num(certs); i++) {
-    const int64_t cert_s = seconds_of(X509_get0_notAfter(sk_X509_value(certs, i)));
-    end_s = cert_s < end_s ? cert_s : end_s;
-  }
+  for (int i = 0; i < sk_X509_num(certs); i++)
+    end_s = rn_cert_end_s(sk_X509_value(certs, i), end_s);
   return end_s;
 }

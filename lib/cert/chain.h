@@ -32,6 +32,7 @@ struct rn_chain_case {
 struct rn_chain_verdict {
   enum rn_chain_level level;
   int64_t ends_s;    /* when the leaf or its intermediate expires, whichever is first */
+  int64_t judged_s;  /* the now_s of its case */
   int64_t changes_s; /* from then on the verdict may differ; INT64_MAX: never */
   char text[400];    /* the reasons for the level, in printable ASCII; empty if it is FINE */
 };
@@ -45,3 +46,5 @@ bool rn_chain_may_replace(const struct rn_chain_verdict *next,
 
 /* When the first of these certificates expires, or end_s if that is earlier. certs may be NULL. */
 int64_t rn_chain_end_s(const STACK_OF(X509) * certs, int64_t end_s);
+/* The same for one certificate. */
+int64_t rn_cert_end_s(const X509 *cert, int64_t end_s);

@@ -415,4 +415,6 @@ static void on_turn(struct rn_timer *t) {
   admit_one(q, &a->entries[a->tail++ % RN_QUIC_ADMIT_QUEUE]);
   if (a->tail != a->head)
     rn_wheel_set(q->wheel, t, clock_ns(q));
+  else /* only a backlog touches the later entries */
+    a->head = a->tail = a->long_head = a->long_tail = 0;
 }

@@ -14,9 +14,14 @@ struct rn_aead_pool *rn_aead_pool_of(void *user) { return ((struct rn_quic_conn 
 
 /* ---- streams ---- */
 
+void stream_refuse(struct rn_quic_conn *c, int64_t id) {
+  const uint64_t code = c->has_expired ? RN_QUIC_RESET_EXPIRED : RN_QUIC_RESET_NO_STREAM;
+  ++*(c->has_expired ? &c->q->stats.streams_expired : &c->q->stats.streams_refused);
+  ngtcp2_conn_shutdown_stream(c->ng, 0, id, c->tls.blocks ? code : 0);
+}
+
 static int on_stream_open(ngtcp2_conn *ng, int64_t id, void *user) {
   struct rn_quic_conn *c = user;
-  struct rn_quic *q = c->q;
   struct rn_quic_stream *s = stream_new(c, id, false);
   if (s != NULL) {
     ngtcp2_conn_set_stream_user_data(ng, id, s);
@@ -25,8 +30,7 @@ static int on_stream_open(ngtcp2_conn *ng, int64_t id, void *user) {
     stream_give(s);
     ngtcp2_conn_set_stream_user_data(ng, id, NULL);
   }
-  q->stats.streams_refused++;
-  ngtcp2_conn_shutdown_stream(ng, 0, id, c->tls.blocks ? RN_QUIC_RESET_NO_STREAM : 0);
+  stream_refuse(c, id);
   return 0;
 }
 
@@ -107,6 +111,8 @@ static int on_stream_reset(ngtcp2_conn *ng, int64_t id, uint64_t final_size, uin
   if (s == NULL || s->rx_done)
     return 0;
   s->rx_done = s->heard = true;
+  if (code == RN_QUIC_RESET_EXPIRED && s->local && s->conn->tls.blocks)
+    s->conn->has_expired = true;
   keep_code(s, code);
   overdue_leave(s);
   if (!s->reset_told)
@@ -168,14 +174,10 @@ static int on_handshake_confirmed(ngtcp2_conn *ng, void *user) {
 static int on_path_validation(ngtcp2_conn *ng, uint32_t flags, const ngtcp2_path *path,
                               const ngtcp2_path *old, ngtcp2_path_validation_result res,
                               void *user) {
-  (void)ng, (void)flags, (void)old;
-  struct rn_quic_conn *c = user;
-  if (res != NGTCP2_PATH_VALIDATION_RESULT_SUCCESS) {
-    c->q->stats.path_failures++;
-    return 0;
-  }
-  c->q->stats.path_migrations++;
-  path_adopt(c, path);
+  (void)ng, (void)flags, (void)path, (void)old;
+  struct rn_quic_stats *stats = &((struct rn_quic_conn *)user)->q->stats;
+  ++*(res == NGTCP2_PATH_VALIDATION_RESULT_SUCCESS ? &stats->path_migrations
+                                                   : &stats->path_failures);
   return 0;
 }
 

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include <ngtcp2/ngtcp2.h>
+
 #define CRYPTO_ERROR 0x100u /* plus the alert's number, RFC 9000 section 20.1 */
 
 /* ours, theirs: what to do when this side, or the peer, found the error. NULL: nothing to say. */
@@ -89,6 +91,9 @@ static const struct meaning application[] = {
   { RN_QUIC_EXCESSIVE_LOAD, "H3_EXCESSIVE_LOAD", NULL,
     "a limit of the node was nearly reached, and this client held the most: the node's log names "
     "the limit. Spread the calls over more connections, or raise it" },
+  { RN_QUIC_CERT_EXPIRED, "certificate_expired", NULL,
+    "the certificate with which this side connected has expired, and the node's drain time is over "
+    "(tls.enforce_expiry)" },
 };
 
 static const struct meaning *alert_find(const struct meaning *m, size_t count, uint64_t code) {
@@ -134,6 +139,15 @@ const char *rn_quic_close_text(const struct rn_quic_close *why, char *out, size_
     snprintf(out, cap,
              "the peer did not answer in time: is this the right address and port, and does UDP "
              "get through?");
+  else if (why->library_error != 0)
+    snprintf(out, cap,
+             "this side ended the connection with INTERNAL_ERROR, because ngtcp2 failed with %s%s",
+             ngtcp2_strerror(why->library_error),
+             why->library_error == NGTCP2_ERR_NOMEM
+                 ? ": its memory is used up (of a node: limits.connection_heap)"
+             : why->library_error == NGTCP2_ERR_INTERNAL
+                 ? ": the peer has left too many gaps in a stream, or repeated too many frames"
+                 : "");
   else
     with_code(why, out, cap);
   return out;

@@ -10,6 +10,7 @@
  * 10.2), LINGER_MAX_NS at most: its slot, so that late packets find it, and the CONNECTION_CLOSE
  * that answers them. When no slot is free, a new connection takes the slot of the connection that
  * ended first. */
+#include "quic/aging/lifetime.h"
 #include "quic/quirks/brief.h"
 #include "quic/quirks/contain.h"
 #include "quic/qlog_priv.h"
@@ -72,7 +73,7 @@ static struct rn_quic_conn *slot_take(struct rn_quic *q) {
   *c = (struct rn_quic_conn){ .q = q, .slot = slot, .gen = gen, .pace_at_ns = UINT64_MAX };
   rn_quic_conn_own(c, &q->ev->stream, q->app);
   c->born_ns = c->heard_ns = clock_ns(q);
-  c->born_epoch = (uint32_t)q->stats.key_epoch;
+  c->oldest_epoch = (uint32_t)q->stats.key_epoch;
   q->prefix_of[slot] = NO_PREFIX;
   rn_list_init(&c->dirty_node);
   rn_list_init(&c->linger_node);
@@ -364,7 +365,10 @@ static void become_ready(struct rn_quic_conn *c) {
   else
     liveness_dialled(c);
   q->ev->conn_ready(q->app, c);
-  early_release(c);
+  if (lifetime_begin(c))
+    early_release(c);
+  else
+    rn_quic_conn_close(c, RN_QUIC_CERT_EXPIRED);
 }
 
 /* A client needs TLS only until it has a ticket. Many servers never send one. */
@@ -558,6 +562,8 @@ void conn_fail(struct rn_quic_conn *c, int liberr) {
     /* The wire has no code for a handshake that took too long: ngtcp2 says INTERNAL_ERROR. */
     .code = liberr == NGTCP2_ERR_HANDSHAKE_TIMEOUT ? 0 : ccerr.error_code,
   };
+  if (why.code == NGTCP2_INTERNAL_ERROR)
+    why.library_error = liberr;
   conn_end(c, EV_CLOSE, &why);
 }
 

@@ -6,6 +6,7 @@
  *
  * Client. If the server refuses early data, ngtcp2 forgets all streams. Ours are closed then, and
  * the application opens new ones: the server's limits may allow fewer than before. */
+#include "quic/aging/lifetime.h"
 #include "quic/quic_priv.h"
 
 #include <string.h>
@@ -25,7 +26,8 @@ bool early_holds(struct rn_quic_stream *s, const uint8_t *data, size_t len, bool
   struct rn_quic_conn *c = s->conn;
   if (!s->heard && (len > 0 || fin)) {
     s->heard = true;
-    s->held = s->ev->early == NULL || !s->ev->early(s->owner, s, data, len);
+    s->held = s->ev->early == NULL || rn_quic_conn_peer_has_expired(c) ||
+              !s->ev->early(s->owner, s, data, len);
     if (!c->ready_pending) { /* else it came behind the client's Finished, in the same datagram */
       c->q->stats.early_streams += !s->held;
       c->q->stats.early_streams_held += s->held;

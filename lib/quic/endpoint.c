@@ -1,4 +1,5 @@
 /* lib/quic/endpoint.c: an endpoint's memory, configuration and time. */
+#include "quic/aging/lifetime.h"
 #include "quic/quirks/brief.h"
 #include "quic/overdue.h"
 #include "quic/quic_priv.h"
@@ -159,6 +160,7 @@ int rn_quic_init(void *mem, const struct rn_quic_params *p, struct rn_quic **out
     .cid_cfg = p->cid,
     .spread = p->spread,
     .conn_free = UINT32_MAX,
+    .expiry_drain_ns = RN_QUIC_EXPIRY_DRAIN_NS,
     .conns = (struct rn_quic_conn *)(void *)(base + l.conns),
     .replies = (struct reply *)(void *)(base + l.replies),
     .kept_tokens = (struct kept_token *)(void *)(base + l.kept_tokens),
@@ -199,6 +201,7 @@ int rn_quic_init(void *mem, const struct rn_quic_params *p, struct rn_quic **out
   rn_list_init(&q->credit_queue);
   rn_list_init(&q->opening);
   callbacks_init(q);
+  renew_init(&q->renewal, q);
   *out = q;
   return RN_OK;
 }
@@ -220,6 +223,7 @@ void rn_quic_fini(struct rn_quic *q) {
       conn_free(&q->conns[i]);
   }
   rn_wheel_cancel(q->wheel, &q->admit_timer);
+  rn_wheel_cancel(q->wheel, &q->renewal.timer);
   rn_aead_pool_fini(q->aead);
   rn_retry_codec_fini(q->retry);
   epochs_wipe(q);
@@ -258,7 +262,9 @@ bool rn_quic_awaits_tickets(const struct rn_quic *q) {
 
 void rn_quic_set_wall(struct rn_quic *q, uint64_t now_ns, uint64_t wall_ns) {
   q->wall_ahead_ns = wall_ns - now_ns;
+  lifetime_look(q, wall_ns);
 }
+
 struct rn_wheel *rn_quic_wheel(const struct rn_quic *q) { return q->wheel; }
 uint64_t rn_quic_now(const struct rn_quic *q) { return clock_ns(q); }
 

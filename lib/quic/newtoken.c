@@ -46,13 +46,20 @@ static void token_drop(struct rn_quic *q, uint32_t idx) {
   memmove(t, t + 1, (--q->kept_count - idx) * sizeof(*t));
 }
 
+/* Nodes of a cluster dial each other, and give their tokens the same lifetime. */
+static bool has_expired(const struct rn_quic *q, const struct kept_token *t) {
+  return q->cfg.address_token_ns != 0 && wall_ns(q) > t->kept_wall_ns + q->cfg.address_token_ns;
+}
+
 void newtoken_keep(struct rn_quic *q, const struct rn_addr *server, const uint8_t *token,
                    size_t len) {
   if (len == 0 || len > RN_QUIC_KEPT_TOKEN_BYTES)
     return;
-  if (q->kept_count * sizeof(struct kept_token) == newtoken_footprint(q->lim.conns))
+  if (q->kept_count * sizeof(struct kept_token) == newtoken_footprint(q->lim.conns) ||
+      (q->kept_count > 0 && has_expired(q, q->kept_tokens)))
     token_drop(q, 0);
   struct kept_token *t = &q->kept_tokens[q->kept_count++];
+  t->kept_wall_ns = wall_ns(q);
   t->server = *server;
   t->len = (uint16_t)len;
   memcpy(t->bytes, token, len);

@@ -9,6 +9,7 @@
  * (RFC 9000 section 3.5). If it does not, ngtcp2 keeps the stream until the connection ends. That
  * memory counts against the connection's share of the heap; nothing else of the stream stays. */
 #include "quic/overdue.h"
+#include "quic/aging/lifetime.h"
 #include "quic/liveness.h"
 #include "quic/quic_priv.h"
 #include "quic/quirks/brief.h"
@@ -172,6 +173,8 @@ uint64_t overdue_watch(struct rn_quic_conn *c, uint64_t at_ns) {
   const uint64_t now_ns = clock_ns(c->q), every_ns = c->q->cfg.stream_timeout_ns / LOOKS;
   if (c->evicts)
     end_evicted(c);
+  if (c->has_expired)
+    at_ns = lifetime_watch(c, at_ns);
   if (conn_streams(c) == 0 || every_ns == 0)
     c->look_ns = 0;
   else if (c->look_ns == 0)

@@ -8,6 +8,7 @@ enum {
   RN_QUIC_RESET_SILENT = 33,    /* no byte came for stream_timeout_ns */
   RN_QUIC_RESET_UNREAD = 34,    /* no byte was acknowledged for that time */
   RN_QUIC_RESET_EVICTED = 35,   /* its caller held the most of a short pool */
+  RN_QUIC_RESET_EXPIRED = 36,   /* refused, because the client's certificate has expired */
 };
 
 /* For a stream of the peer whose answer ends: sends STOP_SENDING(0) once the peer has had time to

@@ -5,6 +5,8 @@
 #include <netinet/in.h>
 #include <string.h>
 
+#include "quic/quirks/ids.h"
+
 static void addr_to_native(const struct rn_addr *a, union sockaddr_any *sa, ngtcp2_addr *out) {
   memset(sa, 0, sizeof(*sa));
   if (a->family == 6) {
@@ -59,6 +61,14 @@ void path_adopt(struct rn_quic_conn *c, const ngtcp2_path *np) {
   addr_from_native(&np->remote, &c->path.remote);
   memcpy(&c->path_local, np->local.addr, (size_t)np->local.addrlen);
   memcpy(&c->path_remote, np->remote.addr, (size_t)np->remote.addrlen);
+}
+
+/* ngtcp2 does not validate a known path again, so no callback tells of a return to it. */
+void path_follow(struct rn_quic_conn *c) {
+  const ngtcp2_path *used = ids_validated_path(c);
+  if (used != NULL &&
+      !(same_native(&used->remote, &c->path_remote) && same_native(&used->local, &c->path_local)))
+    path_adopt(c, used);
 }
 
 void rn_quic_conn_path(const struct rn_quic_conn *c, struct rn_path *out) { *out = c->path; }

@@ -25,6 +25,7 @@
 #include "quic/packet/cid.h"
 #include "quic/stats.h"
 #include "util/addr.h"
+#include "util/sets/epoch_set.h"
 #include "util/err.h"
 #include "util/share.h"
 #include "util/wheel.h"
@@ -73,6 +74,7 @@ struct rn_quic_close {
   /* If we closed it because a pool ran short and its client held the most: the name of that pool
    * (rn_share_config.name). Else NULL. */
   const char *pool;
+  int library_error; /* ngtcp2's, if it has ended the connection with INTERNAL_ERROR; else 0 */
 };
 
 /* A signature that TLS needs: its input is that of a CertificateVerify, RFC 8446 section 4.4.3. */
@@ -230,6 +232,7 @@ struct rn_quic_config {
   /* Choose the ALPN name rpcnet/1 if a client offers it. Its streams have blocks:
    * wire/context.h. */
   bool accept_blocks;
+  bool enforces_expiry; /* of peers' certificates, on open connections too: aging/lifetime.h */
 };
 
 struct rn_quic_params {
@@ -255,8 +258,8 @@ size_t rn_quic_footprint(const struct rn_quic_limits *lim);
  * RN_ERR_INVAL or RN_ERR_CRYPTO; after an error there is nothing to release. */
 int rn_quic_init(void *mem, const struct rn_quic_params *p, struct rn_quic **out);
 
-/* New values apply to connections made after the call. RN_OK, or RN_ERR_INVAL with nothing
- * changed. */
+/* New values apply to connections made after the call, and enforces_expiry to all. RN_OK, or
+ * RN_ERR_INVAL with nothing changed. */
 int rn_quic_configure(struct rn_quic *q, const struct rn_quic_config *cfg);
 
 /* Sets the wall clock. Tokens carry its time, because other nodes read them, and so do we after a
@@ -265,16 +268,21 @@ int rn_quic_configure(struct rn_quic *q, const struct rn_quic_config *cfg);
 void rn_quic_set_wall(struct rn_quic *q, uint64_t now_ns, uint64_t wall_ns);
 
 /* From now on understands connection IDs, tokens and tickets that were made with these keys, too.
- * The keys are copied. Connection IDs are understood for the 32 newest epochs: connections that
- * still hold an ID of an older epoch are closed with application code 0. RN_OK, also if the keys
- * are here already; RN_ERR_EXIST: this epoch has other keys here; RN_ERR_LIMIT: the table is full
- * and its epochs are newer; RN_ERR_CRYPTO. */
+ * The keys are copied. The table has 32 epochs, and the oldest one that is not kept gives way. A
+ * connection whose peer has not retired that epoch's IDs is closed with application code 0. RN_OK,
+ * also if the keys are here already; RN_ERR_EXIST: this epoch has other keys here; RN_ERR_LIMIT:
+ * the table is full and its epochs are newer; RN_ERR_CRYPTO. */
 int rn_quic_keys_add(struct rn_quic *q, uint64_t now_ns, const struct rn_secret_keys *keys);
 
 /* From now on makes connection IDs, tokens and tickets with this epoch's keys. Refuses tokens and
  * tickets of epochs before oldest. RN_OK; RN_ERR_NOENT: the epoch was not added; RN_ERR_STATE: it
  * is older than the one in use, or oldest > epoch. */
 int rn_quic_keys_use(struct rn_quic *q, uint32_t epoch, uint32_t oldest);
+
+/* The old epochs whose connection IDs a peer has not retired, although it was asked to. */
+void rn_quic_keys_held(const struct rn_quic *q, struct rn_epoch_set *out);
+/* These epochs do not give way to new ones. All lcores of a node must keep the same. */
+void rn_quic_keys_keep(struct rn_quic *q, const struct rn_epoch_set *kept);
 
 #define RN_QUIC_GONE_MAX 64u
 /* Until then, answers datagrams for these other nodes, by their rn_cid_server, with stateless
@@ -404,6 +412,7 @@ uint32_t rn_quic_conn_idx(const struct rn_quic_conn *c);
  * counted in rn_share.ended. */
 rn_share_make_room rn_quic_make_room;
 #define RN_QUIC_EXCESSIVE_LOAD 0x107 /* H3_EXCESSIVE_LOAD, RFC 9114 section 8.1 */
+#define RN_QUIC_CERT_EXPIRED   0x12d /* aging/lifetime.h; the number of that alert in QUIC */
 
 /* Closes every connection with an application code; the datagrams go out with the next
  * rn_quic_tx. */

@@ -1,7 +1,7 @@
 /* lib/quic/quic_priv.h: what the files of lib/quic share. Only they and their tests include it.
  *
  *   endpoint.c   memory, configuration, timers of all connections, statistics
- *   epochs.c     the keys of connection IDs and tokens, of several epochs
+ *   aging/       what open connections outlive: epochs of the secret, and certificates
  *   rx.c         datagram -> connection, or a stateless answer
  *   admit.c      Initials that may start a connection
  *   conn.c       life of one connection; the only place that writes conn->state
@@ -27,6 +27,7 @@
 #pragma once
 #include <ngtcp2/ngtcp2.h>
 
+#include "quic/aging/epochs.h"
 #include "quic/liveness.h"
 #include "quic/backlog.h"
 #include "quic/crypto/aead.h"
@@ -232,6 +233,7 @@ struct rn_quic_conn {
   bool is_owed : 1;       /* overdue.c: it awaited a response when the drain began */
   bool is_proxy : 1;      /* room.c: a call has named its caller */
   bool evicts : 1;        /* room.c: some of its streams are `evicted` */
+  bool has_expired : 1;   /* lifetime.c: the client's certificate, as the server has found */
   uint8_t cid[RN_CID_BYTES];
   int64_t untaken_id; /* rn_quic_close.untaken_id: a server's own; after the end, the peer's */
   uint64_t close_code;
@@ -244,9 +246,10 @@ struct rn_quic_conn {
 
   uint64_t keep_alive_ns; /* 0: none */
   uint64_t born_ns;
-  uint32_t born_epoch; /* of the secret; no connection ID of this connection is older */
-  uint64_t heard_ns;   /* when the last datagram was read */
-  struct rn_path path; /* the one in use; sockaddr form beside it to compare quickly */
+  uint32_t oldest_epoch; /* of the secret; the peer has no connection ID of an older one */
+  uint64_t expired_ns;   /* has_expired: since when */
+  uint64_t heard_ns;     /* when the last datagram was read */
+  struct rn_path path;   /* the one in use; sockaddr form beside it to compare quickly */
   union sockaddr_any path_local, path_remote;
   struct conn_mtu mtu;
   struct rn_quic_floor floor;
@@ -305,6 +308,7 @@ struct reply {
 
 /* An address token that a server gave us. */
 struct kept_token {
+  uint64_t kept_wall_ns;
   struct rn_addr server;
   uint16_t len; /* 0: none */
   uint8_t bytes[RN_QUIC_KEPT_TOKEN_BYTES];
@@ -317,6 +321,8 @@ struct rn_quic {
   struct rn_quic_config cfg;
   bool takes_none;                /* rn_quic_take_no_streams */
   uint64_t drain_ns, evict_at_ns; /* of rn_quic_drain; of the next eviction for the heap */
+  uint64_t expiry_s;              /* lifetime.c: no client's certificate expires before this */
+  uint64_t expiry_drain_ns;       /* rn_quic_expiry_drain */
   char close_reason[48];          /* of the close that is being written */
   const struct rn_quic_events *ev;
   void *app;
@@ -327,6 +333,7 @@ struct rn_quic {
   struct rn_quic_spread spread;
   struct rn_cid_codec *cid; /* the current epoch's */
   struct epochs *epochs;
+  struct renewal renewal;
   struct rn_retry_codec *retry;
   struct rn_aead_pool *aead;
   struct rn_heap *heap;
@@ -505,30 +512,6 @@ void admit_failed(struct rn_quic *q);
 /* The cell of a client's prefix: the holder in the shares by prefix. */
 uint16_t admit_prefix(const struct rn_quic *q, const struct rn_addr *client);
 
-/* epochs.c */
-struct epochs;
-size_t epochs_footprint(void);
-/* The first epoch's keys are those of q->cid_cfg. RN_OK, RN_ERR_INVAL or RN_ERR_CRYPTO. */
-int epochs_init(struct rn_quic *q, void *mem);
-void epochs_wipe(struct rn_quic *q);
-/* Like rn_cid_read, but tries every epoch that may have made the ID. With RN_CID_OURS, *conn is the
- * connection. It is NULL if there is none (any more), or if the ID is that of a Retry. */
-enum rn_cid_verdict epochs_read(struct rn_quic *q, const uint8_t *cid, size_t len,
-                                struct rn_cid *out, struct rn_quic_conn **conn);
-void epochs_reset_token(const struct rn_quic *q, const uint8_t cid[RN_CID_BYTES], uint8_t out[16]);
-/* The same for a connection ID of a node that is gone. False: it is no such ID. */
-bool epochs_token_of_gone(const struct rn_quic *q, const uint8_t cid[RN_CID_BYTES],
-                          uint8_t out[16]);
-/* Puts the next serial number into the argument rnd of rn_cid_make. */
-void epochs_serial(struct rn_quic *q, uint8_t rnd[6]);
-/* The codec for a token with this first octet; NULL: its epoch is unknown or too old. */
-const struct rn_token_codec *epochs_retry(const struct rn_quic *q, uint8_t octet);
-const struct rn_token_codec *epochs_address(const struct rn_quic *q, uint8_t octet);
-/* The codecs that make new tokens. */
-const struct rn_token_codec *epochs_retry_now(const struct rn_quic *q);
-const struct rn_token_codec *epochs_address_now(const struct rn_quic *q);
-int epochs_check(const struct rn_quic *q);
-
 /* newtoken.c */
 static inline uint64_t wall_ns(const struct rn_quic *q) { return clock_ns(q) + q->wall_ahead_ns; }
 void newtoken_send(struct rn_quic_conn *c);
@@ -572,6 +555,8 @@ void conn_mem_release(struct rn_quic_conn *c);
 
 /* callbacks.c */
 void callbacks_init(struct rn_quic *q);
+/* Resets a stream of the peer that has got no object, or no owner. */
+void stream_refuse(struct rn_quic_conn *c, int64_t id);
 /* Hands the next bytes in order to the owner of s. */
 void stream_data(struct rn_quic_stream *s, const uint8_t *data, size_t len, bool fin);
 
@@ -675,6 +660,8 @@ uint64_t packed_streams_left(const struct rn_quic_conn *c);
 void path_to_native(const struct rn_path *p, struct native_path *out);
 void path_of_packet(const struct rn_quic_conn *c, const ngtcp2_path *np, struct rn_path *out);
 void path_adopt(struct rn_quic_conn *c, const ngtcp2_path *np);
+/* Adopts the path that ngtcp2 uses, if that is validated. */
+void path_follow(struct rn_quic_conn *c);
 
 /* mtu.c */
 /* Call this after ngtcp2 has handled its timers. */

@@ -184,6 +184,7 @@ static int read_by_ngtcp2(struct rn_quic_conn *c, const struct rn_dgram *d) {
     qlog_datagram(c, "received", d->len, d->ecn);
   const int err = ngtcp2_conn_read_pkt(c->ng, &np.path, &pi, d->data, d->len, clock_ns(c->q));
   c->steady = false;
+  path_follow(c);
   brief_datagram_read(c, d->len);
   if (c->confirmed && (d->data[0] & 0x80) == 0 && c->ng->cstat.pkt_recv > before) {
     memcpy(c->cid, d->data + 1, RN_CID_BYTES);

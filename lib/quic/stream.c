@@ -30,7 +30,7 @@ static_assert(sizeof(struct rn_quic_stream) <= 192, "a stream has three cache li
  * bytes that we send on them, except after rn_quic_stream_paid_by. */
 struct rn_quic_stream *stream_new(struct rn_quic_conn *c, int64_t id, bool local) {
   struct rn_share *share = c->q->stream_share;
-  if (!local && !rn_share_may(share, c->slot, 1))
+  if (!local && (c->has_expired || !rn_share_may(share, c->slot, 1)))
     return NULL;
   struct rn_quic_stream *s = rn_slab_take(c->q->streams);
   if (s == NULL)

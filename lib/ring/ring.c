@@ -132,8 +132,9 @@ static int bytes_room(struct rn_ring_tx *tx, uint64_t len, uint64_t *start) {
   tx->tail_seen = ring_taken(tx->hdr);
   if (tx->head == tx->tail_seen) {
     /* Nothing is in flight, so everything is free, even bytes that an earlier producer reserved and
-     * never published. */
-    tx->bytes_floor = *start;
+     * never published. Begin at the front again: those bytes are in the cache, and the pages behind
+     * them stay untouched until a backlog needs them. */
+    tx->bytes_floor = *start = start_whole(tx, tx->bytes_head, tx->bytes_cap);
     return RN_OK;
   }
   uint64_t taken = ring_bytes_taken(tx->hdr);

@@ -47,6 +47,11 @@ size_t rn_rpc_client_footprint(const struct rn_rpc_client_limits *lim) {
   return layout_of(lim).total;
 }
 
+static void on_trim(struct rn_timer *t) {
+  const struct rn_rpc_client *v = RN_LIST_ENTRY(t, struct rn_rpc_client, trim);
+  rn_buddy_give_back_all(v->bodies, v->give_back);
+}
+
 int rn_rpc_client_init(void *mem, const struct rn_rpc_client_limits *lim, size_t max_response_bytes,
                        struct rn_wheel *wheel, struct rn_rpc_client **out) {
   if (rn_rpc_client_footprint(lim) == 0 || max_response_bytes < 32 || max_response_bytes > SIZE_CAP)
@@ -67,6 +72,7 @@ int rn_rpc_client_init(void *mem, const struct rn_rpc_client_limits *lim, size_t
   rn_credit_pool_init(&v->windows, share, wheel, NULL);
   rn_list_init(&v->line);
   rn_list_init(&v->held);
+  rn_timer_init(&v->trim, on_trim);
   rn_slab_init(base + l.calls, sizeof(struct rn_rpc_client_call), lim->calls, &v->calls);
   rn_buddy_init(base + l.bodies, l.region, BODY_BLOCK_BYTES, &v->bodies);
   *out = v;

@@ -27,7 +27,8 @@ struct rn_rpc_client_limits {
   uint32_t calls;     /* calls outstanding, 1..16,777,216 */
   size_t body_bytes;  /* for answers that span datagrams, >= 64 KiB */
   size_t unary_bytes; /* of these, for large unary ones, which wait for it; 0: half */
-  /* Gets the pages of large answers that end while over unary_bytes are in use. May be NULL. */
+  /* Gets the pages of large answers that end while over unary_bytes are in use, and all free pages
+   * once a peak is over. May be NULL. Otherwise the wheel must not outlive the client. */
   void (*give_back)(void *pages, size_t bytes);
 };
 

@@ -72,7 +72,13 @@ struct rn_rpc_client {
   uint64_t window_limit;
   const struct rn_quic_conn *payer; /* NULL: none */
   struct rn_list held;
+  struct rn_timer trim; /* set since the last peak of `bodies` */
 };
+
+/* More than this in `bodies` is a peak. It is over after a time that is longer than most pauses of
+ * an active client. */
+#define CLIENT_PEAK_BYTES (1u << 20)
+#define CLIENT_PEAK_NS    UINT64_C(3000000000)
 
 /* User pointer of streams whose call is over. */
 extern char rn_rpc_client_answered;
@@ -99,9 +105,11 @@ static inline void restart_timer(struct rn_rpc_client_call *c) {
 /* Frees c->body, and leaves the pointer as it is. */
 static inline void rn_rpc_client_free_body(const struct rn_rpc_client_call *c) {
   const size_t page = 65536; /* a multiple of each machine's */
-  const struct rn_rpc_client *v = c->v;
+  struct rn_rpc_client *v = c->v;
   if (c->body == NULL)
     return;
+  if (v->give_back != NULL && rn_buddy_in_use(v->bodies) > CLIENT_PEAK_BYTES)
+    rn_wheel_set(v->wheel, &v->trim, rn_wheel_now(v->wheel) + CLIENT_PEAK_NS);
   if (v->give_back != NULL && c->body_cap > page && rn_buddy_in_use(v->bodies) > v->unary_bytes) {
     const size_t skipped = -(uintptr_t)c->body % page;
     v->give_back(c->body + skipped, (c->body_cap - skipped) / page * page);

@@ -131,13 +131,54 @@ void rn_rpc_server_meter(struct rn_rpc_server *v, struct rn_meters *table) {
 
 struct rn_metering *rn_rpc_server_metering(struct rn_rpc_server *v) { return &v->metering; }
 
+static enum rn_meter_kind meter_kind(const struct rn_handler *h) {
+  return h->kind == RN_HANDLER_STREAMING ? RN_METER_STREAM : RN_METER_UNARY;
+}
+
+/* As rn_rpc_methods_next, but without describers. */
+static const struct rn_rpc_method *next_method(const struct rn_rpc_server *v, uint32_t *place) {
+  const struct rn_rpc_method *m = NULL;
+  for (const struct rn_handler *h; m == NULL && (h = rn_rpc_methods_next(v->methods, place));)
+    m = rn_rpc_methods_find(v->methods, h->kind, h->name, strlen(h->name));
+  return m;
+}
+
+/* Whether a meter is free. If need be, a method whose service has gone gives up its own. */
+static bool free_a_meter(struct rn_rpc_server *v) {
+  if (rn_metering_has_room(&v->metering))
+    return true;
+  const struct rn_rpc_method *m;
+  for (uint32_t place = 0; (m = next_method(v, &place)) != NULL;) {
+    if (m->h->is_absent && m->meter_idx != RN_METER_OTHER &&
+        rn_meter_is_idle(&v->metering.of[m->meter_idx])) {
+      rn_metering_release(&v->metering, m->meter_idx);
+      rn_rpc_methods_meter(v->methods, m->h, RN_METER_OTHER);
+      return true;
+    }
+  }
+  return false;
+}
+
 /* Gives a meter to the method of h, unless err says that it was not added. Returns err. */
 static int metered(struct rn_rpc_server *v, const struct rn_handler *h, int err) {
-  const enum rn_meter_kind kind =
-      h->kind == RN_HANDLER_STREAMING ? RN_METER_STREAM : RN_METER_UNARY;
-  if (err == RN_OK && !rn_is_describer(h->name, strlen(h->name)))
-    rn_rpc_methods_meter(v->methods, h, rn_metering_find(&v->metering, kind, h->name));
-  return err;
+  if (err != RN_OK || rn_is_describer(h->name, strlen(h->name)))
+    return err;
+  (void)free_a_meter(v);
+  rn_rpc_methods_meter(v->methods, h, rn_metering_find(&v->metering, meter_kind(h), h->name));
+  return RN_OK;
+}
+
+void rn_rpc_server_share_meters(struct rn_rpc_server *v) {
+  const struct rn_rpc_method *m;
+  if (v->metering.used < RN_METERS)
+    return;
+  for (uint32_t place = 0; (m = next_method(v, &place)) != NULL;) {
+    if (m->meter_idx != RN_METER_OTHER || m->h->is_absent)
+      continue;
+    if (!free_a_meter(v))
+      return;
+    (void)metered(v, m->h, RN_OK);
+  }
 }
 
 int rn_rpc_server_add(struct rn_rpc_server *v, const struct rn_handler *h) {
@@ -147,7 +188,12 @@ int rn_rpc_server_add(struct rn_rpc_server *v, const struct rn_handler *h) {
 
 int rn_rpc_server_remove(struct rn_rpc_server *v, const struct rn_handler *h) {
   v->last = NULL; /* methods move in the table */
-  return rn_rpc_methods_remove(v->methods, h);
+  const int err = rn_rpc_methods_remove(v->methods, h);
+  if (rn_rpc_methods_find(v->methods, h->kind, h->name, strlen(h->name)) != NULL)
+    return err;
+  rn_metering_release(&v->metering, rn_metering_look_up(&v->metering, meter_kind(h), h->name));
+  rn_rpc_server_share_meters(v);
+  return err;
 }
 
 int rn_rpc_server_replace(struct rn_rpc_server *v, const struct rn_handler *h) {

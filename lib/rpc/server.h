@@ -163,6 +163,9 @@ void rn_rpc_server_share_load(struct rn_rpc_server *v, struct rn_rpc_load *all, 
 void rn_rpc_server_meter(struct rn_rpc_server *v, struct rn_meters *table);
 /* The server's meters. After each turn the owner gives the turn's time to rn_metering_sent. */
 struct rn_metering *rn_rpc_server_metering(struct rn_rpc_server *v);
+/* Call this when a handler's is_absent has changed. If meters are short, such methods give theirs
+ * to those that are served. */
+void rn_rpc_server_share_meters(struct rn_rpc_server *v);
 
 /* Stream events, as in struct rn_quic_stream_events. `early` and `data` need the server. The others
  * find their call through the stream and ignore owner, so any table of events can name them. */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "sys/clock.h"
+#include "sys/stderr.h"
 #include "util/text.h"
 
 static const char *const level_names[RN_LOG_LEVEL_COUNT] = { "error", "warning", "info", "debug" };
@@ -21,6 +22,7 @@ static const char *log_program = "rpcnet";
 static _Atomic int log_level = RN_LOG_INFO; /* relaxed: it orders nothing */
 static bool log_journal;
 static _Atomic uint64_t held_back; /* relaxed too */
+static _Atomic uint64_t dropped, unreported;
 
 /* JOURNAL_STREAM is "device:inode" of the journal's socket; it counts only when that is our
  * standard error. */
@@ -70,20 +72,38 @@ int rn_log_format(char *out, int cap, bool journal, uint64_t wall_ns, const char
   return n;
 }
 
+static bool put(enum rn_log_level level, const char *text) {
+  char line[RN_LOG_LINE_BYTES];
+  const int n = rn_log_format(line, (int)sizeof(line), log_journal, rn_sys_wall_ns(), log_program,
+                              level, text);
+  return rn_sys_stderr_write(line, (size_t)n);
+}
+
+static void report_drops(void) {
+  const uint64_t count = atomic_exchange(&unreported, 0);
+  char text[96];
+  if (count == 0)
+    return;
+  snprintf(text, sizeof(text), "%llu lines of the log were dropped, because nothing read them",
+           (unsigned long long)count);
+  if (!put(RN_LOG_WARN, text))
+    unreported += count;
+}
+
 void rn_log(enum rn_log_level level, const char *fmt, ...) {
   if (!rn_log_enabled(level))
     return;
   int saved = errno;
   char text[RN_LOG_LINE_BYTES];
-  char line[RN_LOG_LINE_BYTES];
   va_list ap;
   va_start(ap, fmt);
   vsnprintf(text, sizeof(text), fmt, ap);
   va_end(ap);
-  int n = rn_log_format(line, (int)sizeof(line), log_journal, rn_sys_wall_ns(), log_program, level,
-                        text);
-  ssize_t done = write(STDERR_FILENO, line, (size_t)n);
-  (void)done; /* there is nowhere to complain */
+  report_drops();
+  if (!put(level, text)) {
+    dropped++;
+    unreported++;
+  }
   errno = saved;
 }
 
@@ -102,3 +122,4 @@ bool rn_log_may(struct rn_log_limit *l, uint64_t now_ns, uint64_t interval_ns, u
 }
 
 uint64_t rn_log_held_back(void) { return atomic_load_explicit(&held_back, memory_order_relaxed); }
+uint64_t rn_log_dropped(void) { return dropped; }

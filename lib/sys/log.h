@@ -17,7 +17,8 @@ void rn_log_init(const char *program, enum rn_log_level level);
 void rn_log_set_level(enum rn_log_level level);
 bool rn_log_enabled(enum rn_log_level level);
 
-/* Writes one line, if level is logged. Control characters become blanks; errno is kept. */
+/* Writes one line, if level is logged. Control characters become blanks; errno is kept. It
+ * never waits: a line that finds no room is dropped, and a later one has the count. */
 void rn_log(enum rn_log_level level, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 #define rn_error(...) rn_log(RN_LOG_ERROR, __VA_ARGS__)
@@ -39,6 +40,8 @@ bool rn_log_may(struct rn_log_limit *l, uint64_t now_ns, uint64_t interval_ns, u
 
 /* How many lines rn_log_may has refused in this process. */
 uint64_t rn_log_held_back(void);
+/* How many lines rn_log has dropped in this process. */
+uint64_t rn_log_dropped(void);
 
 /* Formats into out as rn_log writes it (for tests): prefix "<3>" and so on for the journal, else
  * time, program and level. Returns the length; out always ends in a newline. */

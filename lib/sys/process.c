@@ -12,6 +12,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
 #include <sys/wait.h>
@@ -81,21 +82,62 @@ static bool child_fds(const struct rn_sys_spawn *s, int *report, int *program) {
   return true;
 }
 
-/* Resets the signal mask and SIGPIPE; execve resets the handlers itself. SIGHUP is ignored: it may
- * be sent to the whole process group, but is meant for the parent alone. */
+/* Resets the signal mask; execve resets the handlers itself. SIGHUP is ignored: it may be sent to
+ * the whole process group, but is meant for the parent alone. So is SIGPIPE, as the reader of the
+ * log may end. */
 static void child_signals(void) {
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, NULL);
-  signal(SIGPIPE, SIG_DFL);
+  signal(SIGPIPE, SIG_IGN);
   signal(SIGHUP, SIG_IGN);
 }
 
-/* A program of the archive has its libraries in the directory `lib` beside it. The child's user may
- * be unable to reach that, as below root's home. The dynamic linker then gets it by descriptor. */
+/* A program of the archive has its libraries in the directory `lib` beside it. */
+#define LIBRARIES_BYTES (PATH_MAX + sizeof("lib"))
+static void libraries_of(const struct rn_sys_spawn *s, char path[LIBRARIES_BYTES]) {
+  snprintf(path, LIBRARIES_BYTES, "%.*slib", (int)(basename(s->path) - s->path), s->path);
+}
+
+/* As chmod a+rX, for a file of root that is no link. True: its mode has changed. */
+static bool open_to_all(int dir, const char *name) {
+  const int fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+  struct stat st;
+  if (fd < 0)
+    return false;
+  const bool is_ours = fstat(fd, &st) == 0 && st.st_uid == 0;
+  const mode_t wanted = is_ours && (st.st_mode & S_IXUSR) != 0 ? 0555 : 0444;
+  const bool changed =
+      is_ours && (st.st_mode & wanted) != wanted && fchmod(fd, (st.st_mode & 0777) | wanted) == 0;
+  close(fd);
+  return changed;
+}
+
+/* pip applies root's umask to a program and its libraries, which the child's user has to read. The
+ * directories above them keep their modes, so no other user gains anything. */
+static void open_installation(const struct rn_sys_spawn *s) {
+  char path[LIBRARIES_BYTES];
+  struct stat st;
+  libraries_of(s, path);
+  if (s->keep_caps || s->uid == 0 || geteuid() != 0 || path[0] != '/' || lstat(path, &st) != 0 ||
+      !S_ISDIR(st.st_mode) || st.st_uid != 0 || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
+    return;
+  DIR *dir = opendir(path);
+  bool changed = false;
+  for (const struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;)
+    changed |= strcmp(e->d_name, "..") != 0 && open_to_all(dirfd(dir), e->d_name);
+  if (dir != NULL)
+    closedir(dir);
+  (void)open_to_all(AT_FDCWD, s->path);
+  if (changed)
+    rn_info("made the libraries in %s readable for the node's users", path);
+}
+
+/* The child's user may be unable to reach the libraries, as below root's home. The dynamic linker
+ * then gets their directory by descriptor. */
 static bool child_user(const struct rn_sys_spawn *s) {
-  char path[PATH_MAX + sizeof("lib")];
-  snprintf(path, sizeof(path), "%.*slib", (int)(basename(s->path) - s->path), s->path);
+  char path[LIBRARIES_BYTES];
+  libraries_of(s, path);
   const int libraries = path[0] == '/' ? open(path, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
   if (rn_sys_become(s->uid, s->gid) != RN_OK || rn_sys_drop_caps() != RN_OK)
     return false;
@@ -146,6 +188,7 @@ int rn_sys_spawn(const struct rn_sys_spawn *s, pid_t *pid, int *pidfd) {
   int report[2];
   if (s->fd_count > RN_SYS_SPAWN_FDS_MAX || pipe2(report, O_CLOEXEC) != 0)
     return RN_ERR_SYS;
+  open_installation(s);
   pid_t parent = getpid();
   pid_t p = fork();
   if (p == 0)
@@ -204,6 +247,8 @@ void rn_sys_notify(const char *state) {
   int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (fd < 0)
     return;
+  (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &(struct timeval){ .tv_sec = 1 },
+                   sizeof(struct timeval));
   socklen_t len = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path));
   ssize_t n = sendto(fd, state, strlen(state), MSG_NOSIGNAL, (struct sockaddr *)&to, len);
   (void)n; /* an error does no harm: the manager does not listen */

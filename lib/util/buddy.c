@@ -178,6 +178,17 @@ size_t rn_buddy_give_back(struct rn_buddy *b, size_t keep, void (*give_back)(voi
   return given;
 }
 
+void rn_buddy_give_back_all(struct rn_buddy *b, void (*give_back)(void *mem, size_t n)) {
+  for (unsigned int order = 0; order < ORDERS; order++) {
+    while (!rn_list_empty(&b->free[order])) {
+      const size_t idx = (size_t)((uint8_t *)b->free[order].next - b->base) / b->block;
+      if ((b->tags[idx] & TAG_BARE) != 0)
+        break;
+      (void)give_pages(b, idx, give_back);
+    }
+  }
+}
+
 size_t rn_buddy_in_use(const struct rn_buddy *b) { return b->in_use; }
 uint64_t rn_buddy_failures(const struct rn_buddy *b) { return b->failures; }
 uint8_t *rn_buddy_base(const struct rn_buddy *b) { return b->base; }

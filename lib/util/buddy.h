@@ -24,6 +24,8 @@ void rn_buddy_free(struct rn_buddy *b, void *ptr);
  * bytes of such memory are left, or after 4 MiB or more. Returns how many bytes were given back. A
  * block above 4 MiB is split first; the parts merge again when a neighbour is freed. */
 size_t rn_buddy_give_back(struct rn_buddy *b, size_t keep, void (*give_back)(void *mem, size_t n));
+/* The same for all of them at once, for a caller that can afford the time. */
+void rn_buddy_give_back_all(struct rn_buddy *b, void (*give_back)(void *mem, size_t n));
 
 size_t rn_buddy_in_use(const struct rn_buddy *b); /* bytes, rounded up to blocks */
 uint64_t rn_buddy_failures(const struct rn_buddy *b);

@@ -51,15 +51,16 @@ uint64_t rn_siphash(const uint8_t key[16], const void *data, size_t len) {
   return v[0] ^ v[1] ^ v[2] ^ v[3];
 }
 
-/* ---- map: open addressing, linear probing, deletion by shifting back; at most half full ---- */
+/* ---- map: open addressing, linear probing, deletion by shifting back; at most half full ----
+ * The table has only the numbers of entries. Those lie close together, so passing keys touch no
+ * more memory than the most that were there at once. */
 
 struct entry {
   uint8_t key[RN_CIDMAP_KEY_MAX];
   uint8_t len;
-  uint8_t used;
-  uint8_t zero[2];
+  uint8_t zero[3];
   struct rn_addr addr;
-  uint32_t value;
+  uint32_t value; /* of a free entry: the number of the next one */
   uint32_t hash;
 };
 
@@ -68,6 +69,8 @@ struct rn_cidmap {
   uint32_t mask, capacity, count;
   struct rn_refusals refusals;
   uint64_t failures;
+  uint32_t free, fresh; /* the entry that was freed last, or 0; the highest number so far */
+  uint32_t *table;      /* 0: empty */
   struct entry *entries;
 };
 
@@ -77,7 +80,8 @@ size_t rn_cidmap_footprint(uint32_t capacity) {
   if (capacity == 0 || capacity > 1u << 28)
     return 0;
   return rn_round64(sizeof(struct rn_cidmap)) +
-         rn_round64(table_size(capacity) * sizeof(struct entry));
+         rn_round64(table_size(capacity) * sizeof(uint32_t)) +
+         rn_round64((capacity + 1) * sizeof(struct entry));
 }
 
 int rn_cidmap_init(void *mem, uint32_t capacity, const uint8_t hash_key[16],
@@ -87,15 +91,16 @@ int rn_cidmap_init(void *mem, uint32_t capacity, const uint8_t hash_key[16],
   struct rn_cidmap *m = mem;
   *m = (struct rn_cidmap){ .mask = table_size(capacity) - 1, .capacity = capacity };
   memcpy(m->hash_key, hash_key, 16);
-  m->entries = (struct entry *)(void *)((uint8_t *)mem + rn_round64(sizeof(*m)));
-  memset(m->entries, 0, ((size_t)m->mask + 1) * sizeof(struct entry));
+  const size_t table_bytes = rn_round64(((size_t)m->mask + 1) * sizeof(uint32_t));
+  m->table = memset((uint8_t *)mem + rn_round64(sizeof(*m)), 0, table_bytes);
+  m->entries = (struct entry *)(void *)((uint8_t *)m->table + table_bytes);
   *out = m;
   return RN_OK;
 }
 
 static void make_key(const struct rn_cidmap *m, struct entry *e, const uint8_t *key, size_t len,
                      const struct rn_addr *addr) {
-  *e = (struct entry){ .len = (uint8_t)len, .used = 1, .addr = *addr };
+  *e = (struct entry){ .len = (uint8_t)len, .addr = *addr };
   memcpy(e->key, key, len);
   e->hash = (uint32_t)rn_siphash(m->hash_key, e, offsetof(struct entry, value));
 }
@@ -107,7 +112,7 @@ static bool same_key(const struct entry *a, const struct entry *b) {
 /* Where the key is, or the empty place where it would go. */
 static uint32_t hash_find(const struct rn_cidmap *m, const struct entry *e) {
   uint32_t i = e->hash & m->mask;
-  while (m->entries[i].used && !same_key(&m->entries[i], e))
+  while (m->table[i] != 0 && !same_key(&m->entries[m->table[i]], e))
     i = (i + 1) & m->mask;
   return i;
 }
@@ -120,15 +125,17 @@ int rn_cidmap_put(struct rn_cidmap *m, const uint8_t *key, size_t len, const str
   make_key(m, &e, key, len, addr);
   e.value = value;
   uint32_t i = hash_find(m, &e);
-  if (!m->entries[i].used) {
+  if (m->table[i] == 0) {
     bool injected = rn_refused(&m->refusals);
     if (m->count == m->capacity || injected) {
       m->failures++;
       return RN_ERR_LIMIT;
     }
     m->count++;
+    m->table[i] = m->free != 0 ? m->free : ++m->fresh;
+    m->free = m->free != 0 ? m->entries[m->free].value : 0;
   }
-  m->entries[i] = e;
+  m->entries[m->table[i]] = e;
   return RN_OK;
 }
 
@@ -139,9 +146,9 @@ bool rn_cidmap_get(const struct rn_cidmap *m, const uint8_t *key, size_t len,
   struct entry e;
   make_key(m, &e, key, len, addr);
   uint32_t i = hash_find(m, &e);
-  if (!m->entries[i].used)
+  if (m->table[i] == 0)
     return false;
-  *value = m->entries[i].value;
+  *value = m->entries[m->table[i]].value;
   return true;
 }
 
@@ -152,17 +159,19 @@ void rn_cidmap_del(struct rn_cidmap *m, const uint8_t *key, size_t len,
   struct entry e;
   make_key(m, &e, key, len, addr);
   uint32_t hole = hash_find(m, &e);
-  if (!m->entries[hole].used)
+  if (m->table[hole] == 0)
     return;
   m->count--;
-  for (uint32_t i = (hole + 1) & m->mask; m->entries[i].used; i = (i + 1) & m->mask) {
-    uint32_t home = m->entries[i].hash & m->mask;
+  m->entries[m->table[hole]].value = m->free;
+  m->free = m->table[hole];
+  for (uint32_t i = (hole + 1) & m->mask; m->table[i] != 0; i = (i + 1) & m->mask) {
+    uint32_t home = m->entries[m->table[i]].hash & m->mask;
     if (((i - home) & m->mask) >= ((i - hole) & m->mask)) {
-      m->entries[hole] = m->entries[i];
+      m->table[hole] = m->table[i];
       hole = i;
     }
   }
-  m->entries[hole].used = 0;
+  m->table[hole] = 0;
 }
 
 uint32_t rn_cidmap_count(const struct rn_cidmap *m) { return m->count; }
@@ -175,8 +184,8 @@ uint64_t rn_cidmap_fail_every(struct rn_cidmap *m, uint32_t n) {
 int rn_cidmap_check(const struct rn_cidmap *m) {
   uint32_t used = 0;
   for (uint32_t i = 0; i <= m->mask; i++) {
-    const struct entry *e = &m->entries[i];
-    if (!e->used)
+    const struct entry *e = &m->entries[m->table[i]];
+    if (m->table[i] == 0)
       continue;
     used++;
     /* A lookup must find this entry, without meeting an empty slot or an equal key first. */
@@ -184,5 +193,5 @@ int rn_cidmap_check(const struct rn_cidmap *m) {
     if (e->len > RN_CIDMAP_KEY_MAX || e->hash != hash || hash_find(m, e) != i)
       return RN_ERR_STATE;
   }
-  return used == m->count && used <= m->capacity ? RN_OK : RN_ERR_STATE;
+  return used == m->count && m->fresh <= m->capacity ? RN_OK : RN_ERR_STATE;
 }

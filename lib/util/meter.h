@@ -73,6 +73,11 @@ void rn_meter_set(struct rn_meter *m, const struct rn_meter_label *label);
 /* Makes the meter unused again. */
 void rn_meter_clear(struct rn_meter *m);
 
+/* Whether no call runs or waits. */
+static inline bool rn_meter_is_idle(const struct rn_meter *m) {
+  return m->begun == m->ended && m->waiting == 0;
+}
+
 static inline void rn_meter_begin(struct rn_meter *m) { rn_tally_bump(&m->begun, 1); }
 
 /* Takes back the beginning of a call that its client sends again at once. */

@@ -11,8 +11,9 @@
 #define STARTED_AT_ONCE 1024u
 #define COUNTED_MANY    64u
 #define SORTED_AT_ONCE  256u
-#define LINGER_NS       UINT64_C(2000000000) /* claims on a board outlast the jobs by this much */
-#define UNSEEN_NS       UINT64_C(1000000000) /* a post outlasts its worker by this much */
+#define LINGER_NS       UINT64_C(2000000000)  /* claims on a board outlast the jobs by this much */
+#define STALE_NS        UINT64_C(60000000000) /* an empty queue keeps its estimates this long */
+#define UNSEEN_NS       UINT64_C(1000000000)  /* a post outlasts its worker by this much */
 
 /* ---- memory ---- */
 
@@ -122,6 +123,7 @@ static void queue_retire(struct rn_dispatch_queue *q) {
     board_leave(q);
   }
   rn_wheel_cancel(q->d->p.wheel, &q->timer);
+  q->empty_ns = dispatch_now(q->d);
   queue_move(q, &q->d->empty);
 }
 
@@ -135,14 +137,17 @@ static void on_timer(struct rn_timer *t) {
     queue_retire(q);
 }
 
-/* Finds or makes the queue; NULL: all queues stand. */
+/* Finds or makes the queue; NULL: all queues stand. Stale queues are reused first, because names
+ * change with deployments and each unused queue is memory that was never touched. */
 static struct rn_dispatch_queue *queue_of(struct rn_dispatch *d,
                                           const struct rn_dispatch_job *job) {
   const uint64_t id = queue_id_of(d, job, job->pin);
   struct rn_dispatch_queue *q = *queue_link(d, id);
   if (q != NULL)
     return q;
-  q = rn_slab_take(d->queue_slab);
+  const bool has_stale =
+      !rn_list_empty(&d->empty) && dispatch_now(d) - queue_at(d->empty.next)->empty_ns > STALE_NS;
+  q = has_stale ? NULL : rn_slab_take(d->queue_slab);
   if (q == NULL && rn_list_empty(&d->empty) && d->lingering_count > 0)
     queue_retire(queue_at(d->lingering.next));
   if (q == NULL && rn_list_empty(&d->empty))
@@ -154,6 +159,7 @@ static struct rn_dispatch_queue *queue_of(struct rn_dispatch *d,
   }
   *q = (struct rn_dispatch_queue){ .d = d,
                                    .id = id,
+                                   .empty_ns = dispatch_now(d),
                                    .counts = job->counts,
                                    .is_counted = job->most != 0,
                                    .is_pinned = job->is_pinned,

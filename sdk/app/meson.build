@@ -2,7 +2,7 @@
 # compiled in.
 app_clockless_sources = files('app.c', 'bells.c', 'call.c', 'declared.c', 'group.c', 'link.c', 'memory.c', 'run.c', 'say.c', 'turn.c', 'worker.c',
   '../../lib/attach/annex.c', '../../lib/attach/calls.c', '../../lib/ring/ring.c',
-  '../../lib/sys/channel.c', '../../lib/sys/dev.c', '../../lib/sys/event.c', '../../lib/sys/forks.c', '../../lib/sys/memfd.c',
+  '../../lib/sys/channel.c', '../../lib/sys/dev.c', '../../lib/sys/event.c', '../../lib/sys/forks.c', '../../lib/sys/memfd.c', '../../lib/sys/stderr.c',
   '../../lib/util/addr.c', '../../lib/wire/context.c', '../../lib/wire/reason.c', '../../lib/wire/rpc.c')
 app_sources = [app_clockless_sources, files('../../lib/sys/clock.c')]
 app_version_script = meson.current_source_dir() / 'rpcnet-app.map'

@@ -11,6 +11,7 @@
 #include "app/worker.h"
 #include "attach/trial.h"
 #include "sys/clock.h"
+#include "sys/stderr.h"
 #include "sys/event.h"
 #include "util/err.h"
 
@@ -84,10 +85,10 @@ static void give_back_signals(struct rpcnet_app *app) {
 static void print_stale_uses(const struct rpcnet_app *app) {
   static _Atomic bool said;
   if (rn_stale_uses > 0 && !atomic_exchange(&said, true))
-    fprintf(stderr,
-            "%s: a call was used after it had been finished, for example answered twice. That does "
-            "nothing\n",
-            app->name);
+    rn_sys_stderr_print(
+        "%s: a call was used after it had been finished, for example answered twice. That does "
+        "nothing\n",
+        app->name);
 }
 
 /* All workers may have the same trouble: it is printed once. */
@@ -99,8 +100,8 @@ static void print_news(struct rn_app_thread *w) {
   pthread_mutex_lock(&app->lock);
   if (strcmp(app->printed, w->trouble) != 0) {
     memcpy(app->printed, w->trouble, sizeof(app->printed));
-    fprintf(stderr, "%s: %s\n", app->name,
-            w->trouble[0] != '\0' ? w->trouble : "attached to the node again");
+    rn_sys_stderr_print("%s: %s\n", app->name,
+                        w->trouble[0] != '\0' ? w->trouble : "attached to the node again");
   }
   pthread_mutex_unlock(&app->lock);
 }
@@ -169,10 +170,10 @@ static bool work(struct rn_app_thread *w) {
   }
   print_stale_uses(w->app);
   if (!w->left)
-    fprintf(stderr,
-            "%s: ends with calls in progress: they were never answered, or took longer than %u ms. "
-            "Raise drain_ms of rpcnet_app_options to let them finish\n",
-            w->app->name, w->app->options.drain_ms);
+    rn_sys_stderr_print(
+        "%s: ends with calls in progress: they were never answered, or took longer than %u ms. "
+        "Raise drain_ms of rpcnet_app_options to let them finish\n",
+        w->app->name, w->app->options.drain_ms);
   return w->left;
 }
 
@@ -217,10 +218,10 @@ static bool has_descriptors(const struct rpcnet_app *app) {
   files.rlim_cur = wanted < files.rlim_max ? wanted : files.rlim_max;
   (void)setrlimit(RLIMIT_NOFILE, &files);
   if (files.rlim_cur < threads + LCORE_DESCRIPTORS)
-    fprintf(stderr,
-            "%s: %u threads take %ju descriptors, and the limit is %ju. The process also takes two "
-            "for each lcore; raise ulimit -n\n",
-            app->name, app->options.threads, (uintmax_t)threads, (uintmax_t)files.rlim_cur);
+    rn_sys_stderr_print(
+        "%s: %u threads take %ju descriptors, and the limit is %ju. The process also takes two "
+        "for each lcore; raise ulimit -n\n",
+        app->name, app->options.threads, (uintmax_t)threads, (uintmax_t)files.rlim_cur);
   return files.rlim_cur > threads;
 }
 
@@ -231,7 +232,7 @@ static int run(struct rpcnet_app *app) {
   app->started = true;
   take_signals(app);
   if (start_threads(app) < app->options.threads) {
-    fprintf(stderr, "%s: no memory for %u threads\n", app->name, app->options.threads);
+    rn_sys_stderr_print("%s: no memory for %u threads\n", app->name, app->options.threads);
     rpcnet_app_stop(app);
     status = 1;
   }
@@ -252,7 +253,7 @@ int rpcnet_app_run(struct rpcnet_app *app) {
   if (app != NULL && rpcnet_app_fd(app) >= 0)
     status = run(app);
   else
-    fprintf(stderr, "%s: %s\n", program_invocation_short_name, rpcnet_app_error(app));
+    rn_sys_stderr_print("%s: %s\n", program_invocation_short_name, rpcnet_app_error(app));
   rpcnet_app_close(app);
   return status;
 }

@@ -41,8 +41,12 @@ static int mark_method(struct rpcnet_client *cl, const char *method, enum mark m
   memcpy(n->text, method, bytes);
   n->mark = mark;
   pthread_mutex_lock(&cl->lock);
-  n->next = cl->marked;
-  cl->marked = n;
+  if ((marks_of(cl, method) & mark) == 0) {
+    n->next = cl->marked;
+    cl->marked = n;
+  } else {
+    free(n);
+  }
   pthread_mutex_unlock(&cl->lock);
   return RPCNET_OK;
 }

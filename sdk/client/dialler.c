@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "client/refusal.h"
+#include "quic/aging/lifetime.h"
 #include "quic/close_text.h"
 #include "quic/liveness.h"
 #include "sys/clock.h"
@@ -112,9 +113,14 @@ static void note_closed(struct rn_dialler *d, const struct rn_found *to,
              "certificates in %s. If the name is wrong, dial one that the certificate has, or set "
              "the option server_name. Else set RPCNET_CA, or the option ca, to a file with the "
              "server's CA",
-             rn_addr_text(&to->addr, at), name_at(d, to, name), refused, d->env->trusts);
+             rn_addr_text(&to->addr, at), name_at(d, to, name), refused,
+             d->env->credentials->files[RN_FILE_CA].name);
   else
     snprintf(d->trouble, sizeof(d->trouble), "%s: %s", rn_addr_text(&to->addr, at), text);
+  const size_t len = strlen(d->trouble);
+  if (d->hopeless && d->env->credentials->trouble[0] != '\0')
+    snprintf(d->trouble + len, sizeof(d->trouble) - len, ". A changed file is not in use: %s",
+             d->env->credentials->trouble);
 }
 
 /* ---- dials ---- */
@@ -307,6 +313,7 @@ static void begin(struct rn_dialler *d) {
   d->round_ns = dialler_now(d);
   if (d->begun_ns == 0)
     d->begun_ns = d->round_ns;
+  rn_credentials_renew(d->env->credentials, d->env->client);
   rn_lookup_begin(&d->lookup, d->to.targets, d->to.count, d->env->bell);
   dial_next(d);
 }
@@ -566,6 +573,7 @@ void rn_dialler_take_over(struct rn_dialler *d, struct rn_dialler *spare) {
 }
 
 void rn_dialler_fini(struct rn_dialler *d) {
+  rn_heir_end(d);
   end_dials(d);
   rn_left_fini(&d->left);
   if (d->conn != NULL) {
@@ -574,7 +582,17 @@ void rn_dialler_fini(struct rn_dialler *d) {
   }
 }
 
+static void mind_certificate(struct rn_dialler *d) {
+  rn_credentials_tend(d->env->credentials, d->env->client);
+  if (rn_quic_conn_has_expired(d->conn))
+    rn_dialler_drop(d, true);
+  else
+    rn_heir_tend(d);
+}
+
 struct rn_quic_conn *rn_dialler_get(struct rn_dialler *d) {
+  if (d->state == RN_DIALLER_READY && d->env->credentials->files[RN_FILE_CERT].text != NULL)
+    mind_certificate(d);
   if (d->state == RN_DIALLER_IDLE)
     begin(d);
   rn_dialler_suspect(d);
@@ -622,6 +640,7 @@ static bool look_at_left(struct rn_dialler *d) {
 }
 
 bool rn_dialler_look(struct rn_dialler *d) {
+  const bool has_moved = d->heir != NULL && rn_heir_look(d);
   if (d->awaits_name)
     dial_next(d);
   if (d->conn != NULL)
@@ -630,5 +649,5 @@ bool rn_dialler_look(struct rn_dialler *d) {
     look_for_refusals(d);
   const bool changed = (d->left.count > 0 && look_at_left(d)) || d->state != d->seen;
   d->seen = d->state;
-  return changed;
+  return changed || has_moved;
 }

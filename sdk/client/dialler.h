@@ -21,6 +21,8 @@
  * server stays silent by the rule of quic/liveness.h, the connection is left (client/left.h), and
  * its calls go on. It is taken back if it is heard before a new handshake is complete.
  *
+ * A connection is also left for one with the client's renewed certificate (client/renewal/heir.h).
+ *
  * An owner that has another server to go to wants to know sooner: rn_dialler_set_silence. */
 #pragma once
 #include <net/if.h>
@@ -28,6 +30,8 @@
 #include <stdint.h>
 
 #include "client/socket/client.h"
+#include "client/renewal/credentials.h"
+#include "client/renewal/heir.h"
 #include "client/left.h"
 #include "client/lookup.h"
 #include "client/socket/udp.h"
@@ -54,12 +58,12 @@ struct rn_dial_env {
   uint64_t idle_ns;   /* the idle timeout of the newest connection; 0: there was none */
   struct rn_diverter diverter;
   const struct rn_dialler *server; /* that of the named servers */
-  const char *trusts;              /* the CA file's name, for error texts */
-  int bell;                        /* rings when a lookup is finished */
-  uint32_t serial;                 /* of the last connection that became ready */
-  uint32_t probes;                 /* sockets in rn_try.refusal */
-  bool early;                      /* the user makes early calls: dials offer early data */
-  bool shook;                      /* a handshake has run in this turn; the owner clears it */
+  struct rn_credentials *credentials;
+  int bell;        /* rings when a lookup is finished */
+  uint32_t serial; /* of the last connection that became ready */
+  uint32_t probes; /* sockets in rn_try.refusal */
+  bool early;      /* the user makes early calls: dials offer early data */
+  bool shook;      /* a handshake has run in this turn; the owner clears it */
 };
 
 struct rn_dial_to {
@@ -101,6 +105,7 @@ struct rn_dialler {
   struct rn_try tries[RN_DIALLER_TRIES];
   struct rn_quic_conn *conn; /* READY and DOUBTED */
   struct rn_left left;
+  struct rn_heir *heir;       /* NULL: none */
   struct rn_quic_doubt doubt; /* of conn; asked_ns: when calls began to wait for it */
   struct rn_quic_conn
       *deserted;         /* the last one, if it was left for its silence; it may have ended */

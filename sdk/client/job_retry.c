@@ -186,10 +186,16 @@ static void on_cut(struct rn_job *job, struct rn_rpc_client_call *ended,
   const bool repeats =
       r->cause != NULL && strcmp(r->cause, rn_reason_text(RN_REASON_FWD_BROKE_OFF)) == 0;
   job->idempotent |= repeats;
+  const bool is_refused =
+      r->cause != NULL && strcmp(r->cause, rn_reason_text(RN_REASON_EXPIRED)) == 0;
+  if (is_refused)
+    rn_job_not_run(job);
   if (job->conn != NULL && !rn_quic_conn_is_ready(job->conn))
     return;
   if (rn_terms_is_due(rn_client_now(), job->until_ns))
     rn_job_expire(job);
+  else if (is_refused)
+    lose(job, ended, RN_SETBACK_UNSENT, cause);
   else if (job->conn == NULL && job->cause != NULL && r->cause == NULL)
     lose(job, ended, RN_SETBACK_LOST, job->cause);
   else

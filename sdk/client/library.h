@@ -15,7 +15,7 @@
  *   left.c      connections that get no new calls
  *   cluster/    what a client of a cluster has besides
  *   answer.c    answers that the user frees
- *   trust.c     files with certificates
+ *   trust.c     files with certificates; credentials.c: their renewal
  *   session_file.c  sessions for the program's next run
  *   assert.c    failed assertions of ngtcp2
  *
@@ -75,9 +75,9 @@ struct rpcnet_client {
   struct rn_target targets[RN_LOOKUP_HOSTS];
   char zones[RN_LOOKUP_HOSTS][IF_NAMESIZE]; /* what follows % in each target; "": nothing */
   uint32_t target_count;
-  char where[256], server_name[RN_HOST_NAME_BYTES], trusts[256]; /* where: for error texts */
-  char *sessions; /* the option; NULL: none, or it was wrong */
-  int bell;       /* eventfd: wakes the thread that has the turn; -1: there is none */
+  char where[256], server_name[RN_HOST_NAME_BYTES]; /* where: for error texts */
+  char *sessions;                                   /* the option; NULL: none, or it was wrong */
+  int bell; /* eventfd: wakes the thread that has the turn; -1: there is none */
   struct rn_cluster_client *cluster; /* NULL: not a client of a cluster, or one with an error */
   bool threaded;
   pthread_t thread;
@@ -114,6 +114,7 @@ struct rpcnet_client {
   /* ---- used by the thread that has the turn ---- */
   struct rn_client *io; /* NULL: the client has an error */
   struct rn_udp *udp;   /* io closes it */
+  struct rn_credentials credentials;
   struct rn_dial_env dial;
   struct rn_peer server;    /* of a cluster: its directors */
   struct rn_timer patience; /* the option connect_ms */

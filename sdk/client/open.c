@@ -167,25 +167,21 @@ bool rn_library_neglect(const struct rpcnet_client *cl, uint64_t sent_ns, char *
   return true;
 }
 
-/* The files that the client needs to connect. */
-struct files {
-  struct rn_file ca, cert, key;
-};
-
-static bool read_files(struct rpcnet_client *cl, struct files *f) {
+static bool read_files(struct rpcnet_client *cl) {
+  struct rn_file *files = cl->credentials.files, *ca = &files[RN_FILE_CA];
   const struct rpcnet_client_options *o = &cl->options;
   char why[RN_CLIENT_ERROR_BYTES];
-  int err = o->unverified != 0 ? RN_OK : rn_trust_read(o->ca, &f->ca, why, sizeof(why));
+  int err = o->unverified != 0 ? RN_OK : rn_trust_read(o->ca, ca, why, sizeof(why));
   for (uint32_t i = 0; err == RN_ERR_NOENT && i < cl->target_count; i++) {
     if (rn_dev_is_localhost(&cl->targets[i])) {
-      snprintf(f->ca.name, sizeof(f->ca.name), "the private directory of your own rpcnetd --dev");
+      snprintf(ca->name, sizeof(ca->name), "the private directory of your own rpcnetd --dev");
       err = RN_OK;
     }
   }
   if (err == RN_OK && o->cert != NULL)
-    err = rn_file_read(o->cert, &f->cert, why, sizeof(why));
+    err = rn_file_read(o->cert, &files[RN_FILE_CERT], why, sizeof(why));
   if (err == RN_OK && o->key != NULL)
-    err = rn_file_read(o->key, &f->key, why, sizeof(why));
+    err = rn_file_read(o->key, &files[RN_FILE_KEY], why, sizeof(why));
   return err == RN_OK || rn_library_fail(cl, "%s", why);
 }
 
@@ -202,7 +198,8 @@ static bool take_groups(struct rpcnet_client *cl, char out[GROUPS_BYTES]) {
   return true;
 }
 
-static bool make_io(struct rpcnet_client *cl, const struct files *f, bool is_cluster) {
+static bool make_io(struct rpcnet_client *cl, bool is_cluster) {
+  const struct rn_file *ca = &cl->credentials.files[RN_FILE_CA];
   static const struct rn_client_events events = { .ready = on_ready, .closed = on_closed };
   const struct rn_addr any = { 0 };
   struct rn_client_config cfg;
@@ -215,15 +212,8 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, bool is_clu
                            cl->options.congestion, RN_CONGESTION_NAMES);
   if (rn_udp_open(&any, &cl->udp) != RN_OK)
     return rn_library_fail(cl, "there is no UDP socket: %s", strerror(errno));
-  cfg.ca_pem = f->ca.text;
-  cfg.ca_pem_bytes = f->ca.bytes;
+  rn_credentials_describe(&cl->credentials, &cfg);
   cfg.trusts_dev = cl->options.unverified == 0 && cl->options.ca == NULL;
-  cfg.cert_pem = f->cert.text;
-  cfg.cert_pem_bytes = f->cert.bytes;
-  cfg.cert_name = f->cert.name;
-  cfg.key_pem = f->key.text;
-  cfg.key_pem_bytes = f->key.bytes;
-  cfg.key_name = f->key.name;
   if (groups[0] != '\0')
     cfg.groups = groups;
   cfg.conns = CONNS + (is_cluster ? RN_CLUSTER_CLIENT_CONNS : 0);
@@ -242,17 +232,17 @@ static bool make_io(struct rpcnet_client *cl, const struct files *f, bool is_clu
   if (rn_client_new(&cfg, &events, cl, &cl->io, why, sizeof(why)) != RN_OK) {
     cl->udp = NULL; /* rn_client_new has closed it */
     if (strncmp(why, "CA: ", 4) == 0) {
-      rn_file_explain(&f->ca, why, sizeof(why));
-      return rn_library_fail(cl, "%s: %s", f->ca.name, why);
+      rn_file_explain(ca, why, sizeof(why));
+      return rn_library_fail(cl, "%s: %s", ca->name, why);
     }
     return rn_library_fail(cl, "%s", why[0] != '\0' ? why : "there is no memory for a client");
   }
-  snprintf(cl->trusts, sizeof(cl->trusts), "%s", f->ca.name);
+  rn_credentials_settle(&cl->credentials);
   cl->dial = (struct rn_dial_env){ .client = cl->io,
                                    .udp = cl->udp,
                                    .diverter = { on_silent, cl },
                                    .server = &cl->server.dialler,
-                                   .trusts = cl->trusts,
+                                   .credentials = &cl->credentials,
                                    .bell = cl->bell };
   rn_peer_init(&cl->server, &cl->dial,
                &(struct rn_dial_to){ cl->targets, cl->target_count, cl->where,
@@ -306,7 +296,6 @@ struct rpcnet_client *rn_library_open(const char *server,
                                       const struct rpcnet_client_options *options,
                                       const struct rpcnet_cluster_options *cluster_options) {
   struct rpcnet_client *cl = calloc(1, sizeof(*cl));
-  struct files files = { 0 };
   if (cl == NULL)
     return NULL;
   rn_forks_watch();
@@ -325,19 +314,14 @@ struct rpcnet_client *rn_library_open(const char *server,
                                         .percent = 20, .reserve = 100, .window_ns = 10000000000u });
   if (rn_sys_event(&cl->bell) != RN_OK)
     rn_library_fail(cl, "there is no descriptor left");
-  else if (take_options(cl, options) && take_server(cl, server) && read_files(cl, &files))
-    (void)make_io(cl, &files, cluster_options != NULL);
+  else if (take_options(cl, options) && take_server(cl, server) && read_files(cl))
+    (void)make_io(cl, cluster_options != NULL);
   if (cl->io == NULL)
     name_descriptor_limit(cl);
   if (cl->io != NULL && cluster_options != NULL)
     cl->cluster = rn_cluster_client_new(cl, cluster_options);
   if (cl->io != NULL && cl->options.sessions != NULL)
     read_sessions(cl);
-  rn_file_free(&files.ca);
-  rn_file_free(&files.cert);
-  if (files.key.text != NULL)
-    explicit_bzero(files.key.text, files.key.bytes);
-  rn_file_free(&files.key);
   if (cl->options.thread != 0)
     start_thread(cl);
   return cl;
@@ -390,6 +374,7 @@ static void library_free(struct rpcnet_client *cl) {
       close(fds[i]);
   }
   rn_calls_forget_names(cl);
+  rn_credentials_free(&cl->credentials);
   if (rn_streams_free_closed(cl))
     rn_library_free_rest(cl);
 }

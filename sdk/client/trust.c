@@ -10,12 +10,14 @@
 #include <openssl/x509.h>
 
 #include "cert/pem.h"
+#include "client/session_file.h"
 #include "sys/ca_file.h"
 #include "sys/read_file.h"
 #include "util/err.h"
 
 int rn_file_read(const char *name, struct rn_file *out, char *err_text, size_t err_text_bytes) {
   struct rn_file f = { 0 };
+  const bool is_regular = stat(name, &f.stamp) == 0 && S_ISREG(f.stamp.st_mode);
   f.text = rn_sys_read_path(name, RN_PEM_FILE_BYTES, &f.bytes);
   if (f.text == NULL) {
     snprintf(err_text, err_text_bytes, "%s: %s", name,
@@ -24,13 +26,30 @@ int rn_file_read(const char *name, struct rn_file *out, char *err_text, size_t e
   }
   f.bytes = rn_pem_clean(f.text, f.bytes);
   snprintf(f.name, sizeof(f.name), "%s", name);
+  f.path = is_regular ? rn_session_file_path(name) : NULL;
   *out = f;
   return RN_OK;
 }
 
-void rn_file_free(struct rn_file *f) {
+bool rn_file_has_changed(const struct rn_file *f) {
+  const struct stat *was = &f->stamp;
+  struct stat now;
+  return f->path != NULL && stat(f->path, &now) == 0 && S_ISREG(now.st_mode) &&
+         (now.st_dev != was->st_dev || now.st_ino != was->st_ino || now.st_size != was->st_size ||
+          now.st_ctim.tv_sec != was->st_ctim.tv_sec || now.st_ctim.tv_nsec != was->st_ctim.tv_nsec);
+}
+
+void rn_file_drop_text(struct rn_file *f) {
+  if (f->text != NULL)
+    explicit_bzero(f->text, f->bytes);
   free(f->text);
   f->text = NULL;
+}
+
+void rn_file_free(struct rn_file *f) {
+  rn_file_drop_text(f);
+  free(f->path);
+  f->path = NULL;
 }
 
 void rn_file_explain(const struct rn_file *f, char *why, size_t why_bytes) {

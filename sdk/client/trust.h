@@ -1,6 +1,8 @@
 /* sdk/client/trust.h: finds the certificates that a client of librpcnet trusts. */
 #pragma once
+#include <stdbool.h>
 #include <stddef.h>
+#include <sys/stat.h>
 
 #define RN_TRUST_STANDARD "/etc/rpcnet/ca.crt"
 
@@ -9,12 +11,18 @@ struct rn_file {
   char *text; /* NULL: none */
   size_t bytes;
   char name[256];
+  char *path;        /* absolute. NULL: it is no regular file, and cannot be read again */
+  struct stat stamp; /* from before it was read */
 };
 
 /* Reads a PEM file of at most 4 MiB. RN_OK; or RN_ERR_SYS with the reason, name included, in
  * err_text. */
 int rn_file_read(const char *name, struct rn_file *out, char *err_text, size_t err_text_bytes);
 void rn_file_free(struct rn_file *f);
+/* Wipes and frees only the text. */
+void rn_file_drop_text(struct rn_file *f);
+/* Whether its path leads to another regular file now, or to other bytes. */
+bool rn_file_has_changed(const struct rn_file *f);
 
 /* Says why the certificates of a file were not taken. */
 void rn_file_explain(const struct rn_file *f, char *why, size_t why_bytes);

@@ -71,12 +71,9 @@ static void reply(const struct rpcnet_test *t, const char *refusal) {
 }
 
 /* Returns NULL, or why a node would refuse the method. */
-static const char *add_method(const struct rpcnet_test *t, struct rn_test_method *method,
-                              const struct rn_attach_msg *m) {
-  if (rn_builtin_keeps(m->text, t->options.no_examples == 0))
-    return rn_builtin_keeps(m->text, false) ? "every node serves it itself"
-                                            : "every node serves it itself, unless rpc.examples is "
-                                              "false (the option no_examples)";
+static const char *add_method(struct rn_test_method *method, const struct rn_attach_msg *m) {
+  if (rn_builtin_keeps(m->text))
+    return "every node serves it itself";
   method->streaming = m->kind == RN_ATTACH_STREAMING;
   if (method->streaming && strlen(m->text) < 3)
     return "the name of a streaming method has at least 3 bytes";
@@ -92,7 +89,7 @@ void rn_test_attach_serve(struct rpcnet_test *t) {
     if (m.type == RN_ATTACH_HELLO) {
       welcome(t);
     } else if (m.type == RN_ATTACH_SERVE) {
-      reply(t, add_method(t, &t->methods[m.number], &m));
+      reply(t, add_method(&t->methods[m.number], &m));
     } else if (m.type == RN_ATTACH_FORGET) {
       free(t->methods[m.number].name);
       t->methods[m.number].name = NULL;

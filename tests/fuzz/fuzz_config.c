@@ -8,10 +8,6 @@
 #include "util/err.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
-const char *__lsan_default_suppressions(void);
-
-/* libfyaml 0.8 leaks the text of some quoted keys, at most a few KiB per file. */
-const char *__lsan_default_suppressions(void) { return "leak:libfyaml.so"; }
 
 /* line: that of the message before. */
 static void check_message(const struct rn_config_error *e, uint32_t line) {

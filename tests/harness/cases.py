@@ -4,6 +4,7 @@ A program that cannot use pytest, because it runs outside the build environment,
 
 import argparse
 import asyncio
+import faulthandler
 import fnmatch
 import inspect
 import os
@@ -13,7 +14,7 @@ import traceback
 
 import evidence
 from entry import PROGRAM, enter
-from nodes import Failed
+from nodes import LONG, PATIENCE_S, Failed
 
 CASES = []
 evidence.expect_verdicts()
@@ -21,6 +22,11 @@ evidence.expect_verdicts()
 
 class Skipped(Exception):
     """The machine lacks what the case needs."""
+
+
+def has_progressed():
+    """Starts the time anew after which a case counts as hung. A case that may take very long calls this after each step."""
+    faulthandler.dump_traceback_later((50 if LONG else 12) * PATIENCE_S, exit=True, file=sys.__stderr__)
 
 
 def case(function):

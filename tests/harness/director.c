@@ -98,7 +98,7 @@ static struct rn_forward_route *route(void *ctx, enum rn_handler_kind kind, cons
 
 static bool was_tried(const struct rn_forward_question *q, uint32_t worker) {
   for (uint32_t i = 0; i < q->tried_count; i++) {
-    if (q->tried[i] == worker)
+    if (q->tried[i] == worker + 1)
       return true;
   }
   return false;

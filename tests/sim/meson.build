@@ -40,11 +40,18 @@ sim_streams = executable('test_streams', 'test_streams.c', 'paced_stream.c', 'se
 foreach name : ['direct', 'forwarded']
   test('sim_streams_' + name, sim_streams, args: ['--scenario', name], suite: 'sim', timeout: 300)
 endforeach
-# Streams on long, fast and reordering links, with the product's defaults.
+# Streams on long, fast and reordering links, with the product's defaults. These move gigabytes, which takes minutes with sanitizers.
+bulk_suite = get_option('b_sanitize').contains('address') ? 'long' : 'sim'
 test('sim_long_links',
   executable('test_sim_long_links', 'test_long_links.c', '../../dataplane/quic_of.c', include_directories: inc,
     dependencies: [rpc_harness_dep, topo_dep, dep_cmocka], c_args: sim_args),
-  suite: 'sim', timeout: 300)
+  suite: bulk_suite, timeout: 300)
+foreach name, suite : { 'outages': bulk_suite, 'outages_all': 'long' }
+  test('sim_' + name,
+    executable('test_sim_' + name, 'test_outages.c', '../../dataplane/quic_of.c', include_directories: inc,
+      dependencies: [rpc_harness_dep, topo_dep, dep_cmocka], c_args: name == 'outages_all' ? '-DALL_OUTAGES' : []),
+    suite: suite, timeout: 1200)
+endforeach
 # The short paths against the general path.
 sim_steady = executable('test_steady', 'test_steady.c', 'seeds.c', include_directories: inc, dependencies: rpc_harness_dep, c_args: sim_args)
 foreach name : ['honest', 'forged']

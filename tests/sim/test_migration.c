@@ -110,6 +110,23 @@ CASE(ten_rebindings_on_a_short_path, .delay_ns = 1 * MS, .every_ms = 20, .moves 
 CASE(ten_rebindings_on_a_long_path, .delay_ns = 50 * MS, .every_ms = 20, .moves = 10, .by = NAT)
 CASE(forty_rebindings_5_ms_apart, .delay_ns = 10 * MS, .every_ms = 5, .moves = 40, .by = NAT)
 
+/* A laptop goes from the cable to the radio and back. */
+static void a_return_to_an_earlier_port_is_followed(void **state) {
+  (void)state;
+  for (unsigned by = MOVE; by <= NAT; by++) {
+    const struct scenario sc = { .delay_ns = 1 * MS, .by = by, .seed = 1 };
+    struct world w;
+    start(&w, &sc);
+    for (uint32_t i = 0; i < 6; i++) {
+      move(&w, &sc, 1 + i % 2);
+      run_ms(&w, 500, NULL);
+      must(&w, all_answered(&w), "calls without an answer", &sc);
+      settled_at(&w, (uint16_t)(5001 + i % 2), &sc);
+    }
+    world_end(&w);
+  }
+}
+
 static void mixture(double loss) {
   static const uint64_t delays_ms[] = { 0, 1, 10, 50 }, intervals_ms[] = { 1, 5, 20, 60 };
   for (uint64_t seed = 1; seed <= SEEDS; seed++) {
@@ -142,6 +159,7 @@ int main(void) {
     cmocka_unit_test(ten_rebindings_on_a_short_path),
     cmocka_unit_test(ten_rebindings_on_a_long_path),
     cmocka_unit_test(forty_rebindings_5_ms_apart),
+    cmocka_unit_test(a_return_to_an_earlier_port_is_followed),
     cmocka_unit_test(any_mixture),
     cmocka_unit_test(any_mixture_with_loss),
   };

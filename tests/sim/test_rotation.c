@@ -85,40 +85,77 @@ static void call_and_wait(struct world *w) {
 
 /* ---- connections ---- */
 
-static void a_connection_outlives_31_rotations(void **state) {
+/* As control does it: the epochs that connections still hold are kept. */
+static void rotate_and_keep(struct world *w, uint32_t epoch) {
+  struct rn_epoch_set held;
+  rn_quic_keys_held(w->server.q, &held);
+  rn_quic_keys_keep(w->server.q, &held);
+  rotate(w, epoch, epoch > 6 ? epoch - 6 : 1);
+}
+
+/* The connection is packed between two rotations, and the link loses a tenth of the packets. */
+static void a_connection_outlives_a_year_of_rotations(void **state) {
   (void)state;
   struct world w;
-  start(&w, RN_QUIC_RETRY_NEVER);
+  world_prepare_seeded(&w, PKI_P256, 1, 31);
+  prepare_server(&w, 1, RN_QUIC_RETRY_NEVER);
+  w.server.params.config.pack_after_ns = S;
+  world_start(&w);
   connect_another(&w);
-  for (uint32_t epoch = 2; epoch <= EPOCHS; epoch++) {
+  w.client_host->link.loss = w.server_host->link.loss = 0.1;
+  for (uint32_t epoch = 2; epoch <= 365; epoch++) {
     rotate(&w, epoch, epoch > 6 ? epoch - 6 : 1);
-    call_and_wait(&w);
+    run_ms(&w, 3000, NULL);
+    wanted = (uint32_t)w.client.fins + 1;
+    call(&w, "hello", 5);
+    assert_true(run_ms(&w, 20000, is_answered));
+    run_ms(&w, 3000, NULL);
   }
   const struct rn_quic_stats *s = rn_quic_stats(w.server.q);
-  assert_int_equal(w.client.closed, 0);
-  assert_int_equal(s->drop_unknown_cid + s->reset_sent + s->closed_epoch, 0);
+  assert_int_equal(w.client.closed + s->closed_epoch + s->protocol_errors, 0);
+  assert_in_range(s->ids_renewed, 40, 46);
+  assert_in_range(s->unpacked, 300, UINT32_MAX);
+  assert_int_equal(s->not_packed, 0);
   world_end(&w);
 }
 
-/* The server has to close the connection: no frame can force a peer to drop its connection IDs. */
-static void after_32_rotations_it_is_closed_as_at_a_regular_end(void **state) {
+/* keeps: the test does what control does. */
+static void rotate_while_the_client_stands_still(struct world *w, bool keeps) {
+  start(w, RN_QUIC_RETRY_NEVER);
+  connect_another(w);
+  w->client_host->still_until_ns = net_now(w->net) + 5 * S;
+  for (uint32_t epoch = 2; epoch <= 100; epoch++) {
+    if (keeps)
+      rotate_and_keep(w, epoch);
+    else
+      rotate(w, epoch, epoch);
+    run_ms(w, 20, NULL);
+  }
+  run_ms(w, 10000, NULL);
+}
+
+static void a_silent_client_keeps_its_epochs_until_it_answers(void **state) {
   (void)state;
   struct world w;
-  start(&w, RN_QUIC_RETRY_NEVER);
-  connect_another(&w);
-  for (uint32_t epoch = 2; epoch <= EPOCHS; epoch++)
-    rotate(&w, epoch, epoch);
-  struct rn_quic_conn *old = w.client.conn;
-  w.path.local.port++;
-  connect_another(&w);
-  assert_ptr_not_equal(w.client.conn, old);
-  rotate(&w, EPOCHS + 1, EPOCHS + 1);
-  assert_true(run_ms(&w, 1000, client_closed));
-  assert_int_equal(w.client.why.kind, RN_QUIC_CLOSE_PEER);
-  assert_true(w.client.why.app);
-  assert_int_equal(w.client.why.code, 0);
+  struct rn_epoch_set held;
+  rotate_while_the_client_stands_still(&w, true);
+  call_and_wait(&w);
+  for (uint32_t epoch = 101; epoch <= 104; epoch++) {
+    rotate_and_keep(&w, epoch);
+    run_ms(&w, 1000, NULL);
+  }
+  rn_quic_keys_held(w.server.q, &held);
+  assert_int_equal(held.count + w.client.closed, 0);
+  call_and_wait(&w);
+  world_end(&w);
+}
+
+static void a_connection_whose_epoch_is_not_kept_is_closed(void **state) {
+  (void)state;
+  struct world w;
+  rotate_while_the_client_stands_still(&w, false);
   assert_int_equal(rn_quic_stats(w.server.q)->closed_epoch, 1);
-  call_and_wait(&w); /* the newer connection goes on */
+  assert_true(w.server.closed == 1 && w.server.why.app && w.server.why.code == 0);
   world_end(&w);
 }
 
@@ -330,8 +367,9 @@ static void without_a_lifetime_there_are_no_tokens(void **state) {
 
 int main(void) {
   const struct CMUnitTest tests[] = {
-    cmocka_unit_test(a_connection_outlives_31_rotations),
-    cmocka_unit_test(after_32_rotations_it_is_closed_as_at_a_regular_end),
+    cmocka_unit_test(a_connection_outlives_a_year_of_rotations),
+    cmocka_unit_test(a_silent_client_keeps_its_epochs_until_it_answers),
+    cmocka_unit_test(a_connection_whose_epoch_is_not_kept_is_closed),
     cmocka_unit_test(keys_come_once_and_only_forward),
     cmocka_unit_test(resets_match_across_restart_and_rotation),
     cmocka_unit_test(a_retry_from_before_the_rotation_is_taken),

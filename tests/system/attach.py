@@ -74,6 +74,11 @@ def without_reflection(s):
     s.reach()
     same((s.methods(relay), s.call("Job").result(), list(s.stream("Chat", [b"1", b""]))), (["Chat", "Job"], b"a", [b"1", b""]))
     relay.awaits("--idempotent typo matches no method")
+    (s.directory / "work.proto").write_text((s.directory / "work.proto").read_text().replace("Chat", "Count"))
+    run("protoc", "--descriptor_set_out=work.pb", "work.proto", cwd=s.directory)
+    server.process.kill(), server.process.wait()
+    s.server("b", "unix-abstract:work", reflection=None, health=False)
+    until(lambda: s.methods(relay) == ["Count", "Job"], PATIENCE_S, "the new descriptor set is read")
 
 
 @case
@@ -138,6 +143,29 @@ def redeployed(s):
     s.server("new", old.address)
     same(sorted(call.result() for call in calls), [b"new"] * 6 + [b"old"] * 2)
     until(lambda: s.methods(relay) == ALL, PATIENCE_S, "the new method is served")
+
+
+@case
+def moved(s):
+    """a name is looked up again although a call still runs at its old address"""
+    old, hosts = s.server("old"), s.directory / "hosts"
+    port = old.address.partition(":")[2]
+    hosts.write_text("127.0.0.1 shop.test\n")
+    own_hosts = "unshare", "--mount", "sh", "-c", 'mount --bind hosts /etc/hosts && exec "$@"', "sh"
+    s.relays.append(s.program(*own_hosts, ATTACH, "--grpc", f"shop.test:{port}"))
+    s.reach()
+    watch = s.call("Job", b"watch")
+    old.awaits("began watch")
+    for number in signal.SIGUSR1, signal.SIGUSR2:  # as from a log's rotation
+        s.relays[0].process.send_signal(number)
+    old.process.terminate()
+    s.relays[0].awaits("Connection refused")
+    s.server("new", f"127.0.0.2:{port}")
+    hosts.write_text("127.0.0.2 shop.test\n")
+    s.relays[0].awaits(ATTACHED, 2)
+    same((s.call("Job").result(), watch.done()), (b"new", False))
+    s.touch("watch")
+    same(watch.result(), b"old")
 
 
 @case

@@ -21,7 +21,7 @@ from functools import partial
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
-from cases import case, fixture, main
+from cases import case, fixture, long_case, main
 from entry import ROOT
 from nodes import BUILD, PATIENCE_S, Namespace, check, run, until
 from toolchain import install
@@ -296,6 +296,19 @@ def moved_link(machine: Machine) -> None:
     ada.sees("rpcnet-call localhost:8080 reverse hello", "olleh")
 
 
+@long_case
+def gateway_at_rest(machine: Machine) -> None:
+    """a gateway without calls has none open at its node"""
+    def watchers() -> str:
+        return re.findall(r"^rpcnet_describe_watchers\S* (\d+)", ada.run("curl -sS --noproxy '*' http://127.0.0.1:9464/metrics")[1], re.M)[0]
+
+    ada, call = User(machine), f"{POST} hello http://localhost:8080/reverse"
+    ada.node()
+    for _ in range(2):
+        until(lambda: watchers() == "0", PATIENCE_S, "the gateway rests", 1)
+        until(lambda: ada.sees(call, "olleh") or watchers() == "1", PATIENCE_S, "the gateway watches", 0.3)
+
+
 @case
 def gateway_of_root(machine: Machine) -> None:
     """root's gateway gives up root, and follows a renewed certificate"""
@@ -359,6 +372,21 @@ def mistakes(machine: Machine) -> None:
     for line in "example-hello", "rpcnet-call localhost reverse hello", "rpcnetctl status":
         ada.sees(line, "rpcnetd --dev", 1)
     ada.sees("rpcnetd --dev --listen 192.0.2.2:8080", "cannot serve at 192.0.2.2:8080", 1)
+
+
+@case
+def stalled_and_rotated_log(machine: Machine) -> None:
+    """a node starts although its output is a full pipe, and it and its gateway outlive the signal of a log's rotation"""
+    user = User(machine)
+    node, _ = user.start("sh -c 'mkfifo full; exec 7<>full; dd if=/dev/zero of=full bs=4096 oflag=nonblock; exec rpcnetd --dev >full 2>&1'")
+    user.awaits(f"{POST} hello -m 1 http://localhost:8080/reverse", "olleh")
+    children = Path(f"/proc/{node.pid}/task/{node.pid}/children")
+    before = children.read_text(encoding="ascii").split()
+    for pid in node.pid, *(int(pid) for pid in before if "gateway" in Path(f"/proc/{pid}/comm").read_text(encoding="ascii")):
+        os.kill(pid, signal.SIGUSR1)
+        os.kill(pid, signal.SIGUSR2)
+    user.sees(f"{POST} hello http://localhost:8080/reverse", "olleh")
+    check(node.poll() is None and children.read_text(encoding="ascii").split() == before, "a process has ended")
 
 
 @case

@@ -15,9 +15,11 @@ import os
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -306,6 +308,25 @@ def streams_of_a_server_that_lists_nothing(scene):
             same(ch.unary_unary("/reverse")(b"ab"), b"ba")
         check(gateway.metrics()["lists_total"] < 30, "each call has waited for a list")
     node.end()
+
+
+@case
+def a_reset_before_its_headers_ends_no_other_call(scene):
+    """grpcio 1.51 sends that for a call whose deadline passes at once. TCP may cut the frames anywhere."""
+    with scene.own() as gateway:
+        for piece in 1, 4, 10, 1000:
+            with Frames(gateway) as client:
+                client.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                reset, first = b"\0\0\4\3\0\0\0\0\x63\0\0\0\x08", client.h2.data_to_send()
+                client.open("/reverse", envelope(b"ab"))
+                frames, data = first + reset + client.h2.data_to_send() + reset, b""
+                for at in range(0, len(frames), piece):
+                    client.sock.sendall(frames[at:at + piece])
+                    time.sleep(0.001)
+                while envelope(b"ba") not in data:
+                    check(more := client.sock.recv(4096), f"the connection is closed: {data}")
+                    data += more
+        same(gateway.metrics()['refused_total{reason="malformed"}'], 0)
 
 
 @case

@@ -8,6 +8,7 @@ With --long, twenty workers get 10,000 calls during a rolling change.
 example: tests/system/gateway_calls.py two_versions_on_one_node
 """
 import contextlib
+import http.client
 import itertools
 import json
 import os
@@ -28,7 +29,7 @@ from cases import case, main  # noqa: E402
 from nodes import BUILD, LONG, PATIENCE_S, check, run, until  # noqa: E402
 from python_site import Program, generate_python  # noqa: E402
 from sanitizers import no_report, reports, with_option  # noqa: E402
-from scene import channel, envelope, failure, messages, order, post, same, scene  # noqa: E402
+from scene import channel, connect, envelope, failure, messages, order, post, same, scene  # noqa: E402
 
 __all__ = ["no_report", "reports", "scene"]  # the fixtures
 EVENTS = {"Accept": "text/event-stream"}
@@ -131,6 +132,23 @@ def calls_wait_across_a_redeployment(scene):
             service = bank(scene, scene.worker, version, "Queued")
             same({call.result() for call in calls}, {version})
         check(near.metrics()["schema_retries_total"] + far.metrics()["schema_retries_total"] > 0, "no retry is counted")
+    stop(service)
+
+
+@case
+def events_are_converted_again_after_their_headers(scene):
+    service = bank(scene, scene.worker, "first", "Late")
+    await_listed(scene, "Late.pay_each")
+    with scene.own("--threads", "1") as gateway, contextlib.closing(http.client.HTTPConnection("localhost")) as client:
+        pay_each(gateway, "Late")
+        stop(service)
+        client.sock, sent = connect(gateway, "http/1.1"), orders(1)
+        client.request("POST", "/Late/pay_each", sent[0], {"Content-Type": "application/json", **EVENTS})
+        response = client.getresponse()
+        same((response.status, response.readline()), (200, b":\n"))
+        service = bank(scene, scene.worker, "swapped", "Late")
+        item, end = (line.removeprefix(b"data: ") for line in response.read().splitlines() if line.startswith(b"data: "))
+        same((version_of(sent, [item]), end), ("swapped", b"{}"))
     stop(service)
 
 

@@ -21,11 +21,12 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE / "history"), str(HERE / "scripted"), str(HERE.parent / "harness")]
 import checker  # noqa: E402
+import days  # noqa: E402
 import load  # noqa: E402
 from cluster import ROUTES, Cluster  # noqa: E402
 from disturbances import KINDS, Disturbance, schedule, spared  # noqa: E402
 from journal import History  # noqa: E402
-from cases import case, command_line, main, verdict  # noqa: E402
+from cases import case, command_line, has_progressed, main, verdict  # noqa: E402
 from nodes import Failed, World, check  # noqa: E402
 from python_site import Program  # noqa: E402
 from stage import PATIENCE_S, Stage  # noqa: E402
@@ -41,6 +42,8 @@ PARSER.add_argument("--storms", type=int, metavar="N", help="for each seed; defa
 PARSER.add_argument("--kinds", type=lambda text: list(KINDS) if text == "all" else text.split(","), default=USUAL, metavar="KIND,KIND",
                     help=f"all, or some of {', '.join(KINDS)}; default: {USUAL}")
 PARSER.add_argument("--minutes", type=float, metavar="N", help="go on for this long, with updates of keys, and check that memory and descriptors level off")
+PARSER.add_argument("--days", type=int, metavar="N", help="in place of storms, let this many days of routine changes pass: history/days.py")
+PARSER.add_argument("--lax", action="store_true", help="with --days: do not set tls.enforce_expiry, which older releases lack")
 PARSER.add_argument("--keep", action="store_true", help="keep the journals of a run that passes too")
 PARSER.add_argument("--judge", type=Path, metavar="DIRECTORY", help="run nothing, but judge these journals again")
 OPTIONS = PARSER.parse_intermixed_args()
@@ -105,6 +108,7 @@ def soak(run: Run) -> None:
         for count, storm in enumerate(schedule(run.seed, OPTIONS.kinds, MORTAL), 1):
             run.weather(storm)
             run.cluster.note_use(count)
+            has_progressed()
             if count >= checker.LEAST_SAMPLES and time.monotonic() > end:
                 break
         updates = Counter(keys.log().splitlines())
@@ -140,7 +144,9 @@ def play(world: World, seed: int) -> None:
         check(not trouble and not broken, trouble or broken)
 
 
-for number in range(OPTIONS.seed, OPTIONS.seed + OPTIONS.seeds):
+if OPTIONS.days:
+    days_pass = case(lambda world: days.play(world, OPTIONS.days, not OPTIONS.lax))
+for number in range(OPTIONS.seed, OPTIONS.seed + (0 if OPTIONS.days else OPTIONS.seeds)):
     globals()[f"seed_{number}"] = case(lambda world, seed=number: play(world, seed))
 
 if __name__ == "__main__":

@@ -23,7 +23,8 @@ job_service = executable('job-service', 'jobs/service.c', dependencies: [app_dep
 few_places = executable('few-places', 'programs/few_places.c', dependencies: app_dep)
 other_kernel = shared_module('other_kernel', 'programs/other_kernel.c', name_prefix: '')
 denied = shared_module('denied', 'programs/denied.c', name_prefix: '')
-system_programs = [other_kernel, denied, few_places, job_service, last_service, plugin_service, fake_dataplane, port_echo, flood, steady, ask, redial, dev_sessions, slow_reader, paced, friend, crowd, busy_service, app_kills]
+wall_clock = shared_module('wall_clock', 'programs/wall_clock.c', name_prefix: '')
+system_programs = [other_kernel, denied, wall_clock, few_places, job_service, last_service, plugin_service, fake_dataplane, port_echo, flood, steady, ask, redial, dev_sessions, slow_reader, paced, friend, crowd, busy_service, app_kills]
 system_programs += [
   executable('scripted-service', 'scripted/service.c', dependencies: [app_dep, dependency('threads')]),
   executable('scripted-caller', 'scripted/caller.c', dependencies: [library_dep, dependency('threads')]),

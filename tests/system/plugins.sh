@@ -145,8 +145,8 @@ make_bad 1 7 'return rpcnet_call_unheard_of()'
 refused 'a later minor version' 'it was built for ABI 1.7, but this node has ABI 1.3'
 make_bad 1 0 'return rpcnet_call_unheard_of()'
 refused 'a missing function' 'undefined symbol: rpcnet_call_unheard_of'
-make_bad 1 0 'return rpcnet_app_unary(app, "echo", handler)'
-refused 'a name that is taken' 'method echo: the name is taken by a built-in method'
+make_bad 1 0 'return rpcnet_app_unary(app, "health", handler)'
+refused 'a name that is taken' 'method health: the name is taken by a built-in method'
 chmod g+w "$bad"
 refused 'a file that others can write' 'others can write it'
 chmod g-w "$bad" && chown 12345 "$bad"

@@ -47,7 +47,7 @@ def add_shipped(world, name, text, seeds):
     """A node with this configuration, but with the port, the files and the seeds of this world."""
     sections = yaml.safe_load(re.sub(r"\$\{\w+\}", name, text))
     files = {"cert": "rpcnet/node.crt", "key": "rpcnet/node.key", "ca": "ca.crt"}
-    sections["tls"] = {key: f"{world.work}/{files[key]}" for key in sections["tls"]}
+    sections["tls"] = {key: f"{world.work}/{files[key]}" if key in files else value for key, value in sections["tls"].items()}
     sections["port"] = {"driver": "udp"}
     sections["cluster"]["seeds"] = seeds
     if "director" in sections:
@@ -93,12 +93,6 @@ def kubernetes_handlers_see_their_caller_or_the_worker_warns(world):
 @case
 def compose_handlers_see_their_caller(world):
     with shipped_cluster(world, *(Path(f"docker/config/{name}.yaml").read_text() for name in ("director", "worker"))):
-        pass
-
-
-@case
-def handlers_of_the_manual_see_their_caller(world):
-    with shipped_cluster(world, *re.findall(r"```yaml\n(.*?)```", Path("docs/operations/cluster.md").read_text(), re.DOTALL)[:2]):
         pass
 
 

@@ -129,13 +129,10 @@ def the_example_never_stands_in_for_a_service_that_was_there(world):
 
 
 @case
-def without_examples_their_names_are_free(world):
+def without_examples_only_the_node_s_own_methods_stay(world):
     use_package(world.work)
-    usual, node, place = world.add("usual"), world.add("node", rpc={"examples": False}), world.place()
-    usual.start()
+    node, place = world.add("node", rpc={"examples": False}), world.place()
     node.start()
-    with python_service(usual, "echo_stream") as refused:
-        refused.awaits("unless rpc.examples is false")
     for words in ["echo"], ["sleep"], ["--stream", "tick_stream"], ["--stream", "Inference.generate"]:
         expect(call(place, "--verbose", node.addr, *words, "x"), "UNIMPLEMENTED")
     check(call(place, node.addr, "health").wait() == 0, "health is gone too")
@@ -148,11 +145,11 @@ def without_examples_their_names_are_free(world):
 @case
 def only_good_lines_count(world):
     node, place = world.add("node", lcores={"count": 2}, apps={"grace": "10m"}), world.place()
-    lines = [b"s chat_room", b"u echo", b"", b"u ", b"x kind", b"u a\0b", b"u " + b"n" * 1024, b"u " + b"n" * 1023, b"s chat_room", b"u cut"]
+    lines = [b"s chat_room", b"u health", b"", b"u ", b"x kind", b"u a\0b", b"u " + b"n" * 1024, b"u " + b"n" * 1023, b"s chat_room", b"u cut"]
     file_of(node).write_bytes(HEAD + b"\n".join(lines))
     node.start()
     until(lambda: node.total("apps", "methods") == 4, PATIENCE_S, "each lcore expects two methods")
-    expect(call(place, node.addr, "echo", "built in"), "built in")
+    expect(call(place, node.addr, "health", ""), "0.1.")
     expect(call(place, node.addr, "cut", "x"), "Unknown method")
     with call(place, "--stream", node.addr, "chat_room", "x") as stream:
         try:

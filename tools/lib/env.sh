@@ -196,7 +196,7 @@ rn_is_native() {
   for tool in "${tools[@]}"; do
     PATH=$PATH:/usr/sbin command -v "$tool" >/dev/null || return
   done
-  pkgconf --exists libdpdk libfyaml yyjson libbpf libuv 2>/dev/null && { [ "$1" = node ] || pkgconf --exists cmocka; }
+  pkgconf --exists libdpdk yyjson libbpf libuv 2>/dev/null && { [ "$1" = node ] || pkgconf --exists cmocka; }
 }
 
 # rn_progress NAME: reads the output of ninja, and says every 15 s how far it is.
@@ -224,7 +224,8 @@ rn_build() {
   # It and build/clang have hundreds of test programs, which mold links several times as fast as ld.
   debug) ld=mold env=() options=(-Dfault_injection=true -Ddebug=true -Dc_args=-fno-var-tracking -Doptimization=1 '-Db_sanitize=address,undefined' -Dngtcp2:optimization=2 -Dngtcp2:b_sanitize=none) ;;
   clang) cc=clang ld=mold env=(--quick) options=(-Dfault_injection=true -Ddebug=false -Doptimization=2) ;;
-  release) options=("${release[@]}") ;;
+  # Recording where variables lie takes a third of the time, and changes no code. The build of tools/pgo has it.
+  release) options=("${release[@]}" -Dc_args=-fno-var-tracking -Dc_link_args=-fno-var-tracking) ;;
   # Looking for warnings and filling the cache would each take a tenth of the time or more.
   demo) env=(--node) cache='' options=(-Dc_args=-w -Ddebug=false -Doptimization=1 -Dtests=disabled -Dgenerator=disabled -Dgateway=disabled -Dattach=disabled --prefix=/usr) ;;
   # With a fixed seed, the files with the counts do not depend on the time of compiling.
@@ -245,6 +246,7 @@ rn_build() {
   [ "$1" = demo ] || options=(-Dtests=enabled "${options[@]}")
   "$RN_ROOT/tools/ngtcp2" || return
   "$RN_ROOT/tools/s2n-bignum" || return
+  "$RN_ROOT/tools/libfyaml" || return
   rn_say "building build/$1 with $cc"
   mkdir -p "$RN_ROOT/build"
   # shellcheck disable=SC2016 # expands in the environment

@@ -81,7 +81,7 @@ rn_compose() {
 rn_make_image() {
   local log
   log=$(mktemp)
-  "$RN_ROOT/tools/image" "${1:---quick}" "$RPCNET_IMAGE" 2>&1 | tee "$log" | { grep --line-buffered -E '^(base-image|in-env|image|ngtcp2|s2n-bignum): ' || true; } >&2 || {
+  "$RN_ROOT/tools/image" "${1:---quick}" "$RPCNET_IMAGE" 2>&1 | tee "$log" | { grep --line-buffered -E '^(base-image|in-env|image|ngtcp2|s2n-bignum|libfyaml): ' || true; } >&2 || {
     tail -n 30 "$log" >&2
     rm -f "$log"
     rn_die 'the build failed'

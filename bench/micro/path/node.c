@@ -219,7 +219,9 @@ void node_set_clock(struct node_lcore *l) {
     lc->now_ns = machine_now_ns();
   rn_wheel_set_now(&lc->wheel, lc->now_ns);
   /* Without a rate the counter has no effect, and seen_tsc keeps rn_tsc_adjust from giving one. */
-  lc->tsc = (struct rn_tsc){ .base_ns = lc->now_ns + NODE_TURN_NS, .seen_tsc = UINT64_MAX };
+  lc->tsc = (struct rn_tsc){ .base_ns = lc->now_ns + NODE_TURN_NS,
+                             .seen_tsc = UINT64_MAX,
+                             .trusted = UINT64_MAX };
 }
 
 static void sign(struct node_lcore *l, const struct rn_msg *m) {

@@ -44,6 +44,7 @@ spec:
             - --http=[::]:9464
             - --tls-cert=/etc/rpcnet-gateway/tls.crt
             - --tls-key=/etc/rpcnet-gateway/tls.key
+            - --enforce-expiry
             - --ca=/etc/rpcnet/ca.crt
             - --threads=1
             - --memory=512MiB

@@ -149,8 +149,7 @@ static struct rn_quic_stream *accept_stream(struct rn_quic_conn *c, int64_t id, 
     *err = NGTCP2_ERR_NOMEM;
     return NULL;
   }
-  c->q->stats.streams_refused++;
-  ngtcp2_conn_shutdown_stream(c->ng, 0, id, c->tls.blocks ? RN_QUIC_RESET_NO_STREAM : 0);
+  stream_refuse(c, id);
   return NULL;
 }
 

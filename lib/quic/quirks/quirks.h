@@ -39,6 +39,10 @@
  *       ngtcp2 cannot be told to acknowledge now. A program that makes one call and then does other
  *       things has to: the server would send its answer again and again. Ends with a function.
  *       Nor can it be told to send a stream's credit before a quarter of the window is free.
+ *   ids.c
+ *       ngtcp2 never asks its peer to retire connection IDs. We write that frame, with private
+ *       headers. Ends with a function that sends Retire Prior To, and a callback for a return to
+ *       a known path.
  *   conn.c, GLITCHES
  *       Ends when ngtcp2 counts packets, and not frames, that say nothing new. */
 #pragma once

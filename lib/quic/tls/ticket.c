@@ -9,6 +9,7 @@
 #include <openssl/params.h>
 #include <openssl/rand.h>
 
+#include "cert/chain.h"
 #include "quic/tls/tls_pvt.h"
 #include "util/err.h"
 
@@ -52,28 +53,18 @@ int64_t rn_ticket_unix_s(const ASN1_TIME *t) {
   return (int64_t)days * 86400 + seconds;
 }
 
-/* The earlier one of end_s and the end of cert. Unix time. */
-static int64_t end_with(const X509 *cert, int64_t end_s) {
-  const int64_t cert_s = rn_ticket_unix_s(X509_get0_notAfter(cert));
-  return cert_s < end_s ? cert_s : end_s;
-}
-
-static int64_t end_with_all(const STACK_OF(X509) * chain, int64_t end_s) {
-  for (int i = 0; i < sk_X509_num(chain); i++)
-    end_s = end_with(sk_X509_value(chain, i), end_s);
-  return end_s;
-}
-
 void rn_ticket_set_end(struct rn_tls_conn *tc, SSL_SESSION *session) {
   const int64_t begin_s = SSL_SESSION_get_time_ex(session);
   int64_t end_s = tc->session_end_s;
   if (!SSL_session_reused(tc->ssl)) {
     STACK_OF(X509) *own = NULL;
-    end_s = end_with_all(SSL_get0_verified_chain(tc->ssl), begin_s + RN_TLS_SESSION_S);
+    end_s = rn_chain_end_s(SSL_get0_verified_chain(tc->ssl), begin_s + RN_TLS_SESSION_S);
     /* For clients that do not check it themselves. */
     if (tc->server && SSL_get0_chain_certs(tc->ssl, &own) == 1)
-      end_s = end_with_all(own, end_with(SSL_get_certificate(tc->ssl), end_s));
+      end_s = rn_chain_end_s(own, rn_cert_end_s(SSL_get_certificate(tc->ssl), end_s));
   }
+  if (!tc->server)
+    (void)SSL_SESSION_set1_ticket_appdata(session, &tc->peer_ends_s, sizeof(tc->peer_ends_s));
   SSL_SESSION_set_timeout(session, end_s > begin_s ? end_s - begin_s : 0);
 }
 

@@ -223,6 +223,7 @@ static int fill_set(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
   s->signs = certs->chain != NULL;
   s->tickets = cfg->session_tickets;
   s->key = cfg->key;
+  s->lifetime = rn_tls_lifetime_of(certs->chain);
   int err = set_trust(t, cfg, s);
   if (err == RN_OK && cfg->role != RN_TLS_SERVER)
     err = make_ctx(t, cfg, certs, false, e, &s->client);

@@ -139,6 +139,12 @@ enum rn_tls_early {
   RN_TLS_EARLY_COUNT
 };
 
+/* Of a chain of certificates, in Unix time. UINT32_MAX: never. */
+struct rn_tls_lifetime {
+  uint32_t renew_s; /* its last quarter begins */
+  uint32_t ends_s;
+};
+
 /* One connection's TLS state; embedded in quic/conn. Stays where it is from init to fini. */
 struct rn_tls_conn {
   void *ssl; /* SSL; NULL once released */
@@ -162,6 +168,8 @@ struct rn_tls_conn {
   uint16_t group;      /* rn_tls_conn_group */
   int tx_level;
   uint32_t key; /* of the certificate that this connection shows: rn_quic_tls_config.key */
+  struct rn_tls_lifetime own; /* of that certificate */
+  uint32_t peer_ends_s;       /* as own.ends_s */
   enum rn_aead_suite suite;
   bool suite_known;
   bool server;
@@ -236,6 +244,9 @@ void rn_tls_sign_request(struct rn_tls_conn *tc, uint16_t *scheme, const uint8_t
  * ngtcp2_conn_continue_handshake, and then writes packets. That function reads packets that came
  * too early, and tells a client that the handshake is done. */
 int rn_tls_sign_done(struct rn_tls_conn *tc, int err, const uint8_t *sig, size_t sig_bytes);
+
+/* Whether new connections show a certificate that lasts longer than that of tc. */
+bool rn_tls_conn_is_renewed(const struct rn_tls_conn *tc);
 
 /* True if the handshake is complete and used a session ticket. False after rn_tls_conn_release. */
 bool rn_tls_conn_resumed(const struct rn_tls_conn *tc);

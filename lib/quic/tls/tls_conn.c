@@ -500,6 +500,8 @@ int rn_tls_conn_init(struct rn_tls_conn *tc, struct rn_quic_tls *t, struct rn_ae
     .tls = t,
     .tx_level = NGTCP2_ENCRYPTION_LEVEL_INITIAL,
     .key = t->now.key,
+    .own = t->now.lifetime,
+    .peer_ends_s = UINT32_MAX,
     .server = server,
     .wants_ticket = !server && t->now.tickets,
   };

@@ -20,6 +20,7 @@ struct ticket_data {
   struct rn_strike_stamp stamp;
   uint64_t limits[LIMIT_COUNT];
 };
+_Static_assert(sizeof(struct ticket_data) % 8 == 0, "rn_tls_session_peer_end_s");
 
 static void limits_now(const struct rn_tls_conn *tc, uint64_t out[LIMIT_COUNT]) {
   const ngtcp2_transport_params *p = ngtcp2_conn_get_local_transport_params(tc->conn);
@@ -73,8 +74,8 @@ bool rn_tls_early_ticket_came(struct rn_tls_conn *tc, SSL_SESSION *session) {
   void *bytes;
   size_t len = 0;
   if (tc->tls->strike != NULL && SSL_SESSION_get0_ticket_appdata(session, &bytes, &len) == 1 &&
-      len == sizeof(data)) {
-    memcpy(&data, bytes, len);
+      len - len % 8 == sizeof(data)) {
+    memcpy(&data, bytes, sizeof(data));
     strike = rn_strike_use(tc->tls->strike, &data.stamp, tc->hello_mark);
   }
   if (tc->early == RN_TLS_EARLY_OFFERED) /* only the first ticket of a ClientHello counts */
@@ -85,12 +86,18 @@ bool rn_tls_early_ticket_came(struct rn_tls_conn *tc, SSL_SESSION *session) {
 }
 
 bool rn_tls_early_ticket_goes(struct rn_tls_conn *tc, SSL_SESSION *session) {
-  struct ticket_data data;
-  if (!tc->early_allowed) /* a resumed session still has the data of its old ticket */
-    return SSL_SESSION_set1_ticket_appdata(session, NULL, 0) == 1;
-  data.stamp = rn_strike_issue(tc->tls->strike);
-  limits_now(tc, data.limits);
-  return SSL_SESSION_set1_ticket_appdata(session, &data, sizeof(data)) == 1;
+  const uint32_t end_s = rn_tls_peer_end_s(tc);
+  uint8_t bytes[sizeof(struct ticket_data) + sizeof(end_s)];
+  size_t len = 0;
+  if (tc->early_allowed) {
+    struct ticket_data data = { .stamp = rn_strike_issue(tc->tls->strike) };
+    limits_now(tc, data.limits);
+    memcpy(bytes, &data, len = sizeof(data));
+  }
+  memcpy(bytes + len, &end_s, sizeof(end_s));
+  len += end_s != UINT32_MAX ? sizeof(end_s) : 0;
+  /* Even without any: a resumed session still has the data of its old ticket. */
+  return SSL_SESSION_set1_ticket_appdata(session, bytes, len) == 1;
 }
 
 /* SSL_CTX_set_allow_early_data_cb(3). OpenSSL has verified the binder, and that the ClientHello was
@@ -103,6 +110,7 @@ static int last_word(SSL *ssl, void *arg) {
           SSL_CIPHER_get_id(SSL_SESSION_get0_cipher(SSL_get0_session(ssl))))
     return 0;
   tc->early = RN_TLS_EARLY_ACCEPTED;
+  tc->peer_ends_s = rn_tls_session_peer_end_s(SSL_get0_session(ssl));
   return 1;
 }
 

@@ -54,8 +54,9 @@ struct rn_tls_set {
   SSL_CTX *server; /* NULL: no certificate, or not this role */
   SSL_CTX *client; /* NULL: not this role */
   uint32_t key;    /* rn_quic_tls_config.key */
-  bool signs;      /* there is a certificate: a handshake may pause until its key has signed */
-  bool tickets;    /* clients use them */
+  struct rn_tls_lifetime lifetime;
+  bool signs;   /* there is a certificate: a handshake may pause until its key has signed */
+  bool tickets; /* clients use them */
   char (*peers)[RN_IDENTITY_TEXT_BYTES]; /* of rn_quic_tls_config, copied */
   uint32_t peer_count;
   /* A digest of all that a resumed handshake of a client does not check or show again. */
@@ -89,6 +90,12 @@ bool rn_alpn_mark(const struct rn_quic_tls *t, SSL_SESSION *session, bool blocks
 /* lib/quic/tls/peer.c: sets tc->peer if the peer has shown a certificate, now or when it got the
  * ticket of this session. RN_OK or RN_ERR_CRYPTO. */
 int rn_tls_note_peer(struct rn_tls_conn *tc);
+/* When the first certificate of the peer's chain expires; UINT32_MAX: it has none. A resumption
+ * shows no chain, so sessions carry that time. */
+uint32_t rn_tls_peer_end_s(const struct rn_tls_conn *tc);
+uint32_t rn_tls_session_peer_end_s(SSL_SESSION *session);
+/* chain: leaf first; may be NULL. */
+struct rn_tls_lifetime rn_tls_lifetime_of(const STACK_OF(X509) * chain);
 
 /* lib/quic/tls/refused.c: if the handshake of ssl failed because of the server's certificate,
  * describes it in t->refused. */

@@ -44,7 +44,10 @@ struct place {
 struct rn_dial_port {
   struct rn_dial_port_config cfg;
   uint64_t blind;
-  struct place places[PLACES];
+  /* Places are given out in order, so that passing peers touch few pages. Place 0 stays empty. */
+  uint32_t given;
+  uint16_t by_hash[PLACES];
+  struct place places[1 + PLACES];
 };
 
 size_t rn_dial_port_footprint(void) { return (sizeof(struct rn_dial_port) + 63) & ~(size_t)63; }
@@ -115,7 +118,10 @@ static size_t place_idx(const struct rn_dial_port *d, const struct rn_addr *remo
 }
 
 static struct place *place_of(struct rn_dial_port *d, const struct rn_addr *remote) {
-  return &d->places[place_idx(d, remote)];
+  uint16_t *idx = &d->by_hash[place_idx(d, remote)];
+  if (*idx == 0)
+    *idx = (uint16_t)++d->given;
+  return &d->places[*idx];
 }
 
 /* Our lcores divide those of the peer among them, into parts of this many successive ones. */
@@ -144,7 +150,7 @@ static uint32_t wanted_count(const struct rn_dial_port *d, const struct place *p
 }
 
 uint32_t rn_dial_port_spread(const struct rn_dial_port *d, const struct rn_addr *remote) {
-  const struct place *p = &d->places[place_idx(d, remote)];
+  const struct place *p = &d->places[d->by_hash[place_idx(d, remote)]];
   if (!rn_addr_eq(&p->path.remote, remote))
     return 1;
   const uint32_t wanted = wanted_count(d, p), first = d->cfg.lcore_idx * part_count(d, p);

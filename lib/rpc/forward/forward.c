@@ -458,10 +458,17 @@ static void worker_reset(void *owner, struct rn_quic_stream *s, uint64_t code) {
     return;
   struct fwd_call *k = t->call;
   call_enter(k);
-  k->reset_code = t->blocks && rn_reset_reason(code) != RN_REASON_NONE ? (uint8_t)code : 0;
-  k->reading.refused = k->response == RESPONSE_AWAITED && rn_reset_is_not_run(k->reset_code);
+  /* That code is about our own certificate, so the client must not get it. */
+  const bool has_expired = t->blocks && code == RN_QUIC_RESET_EXPIRED;
+  k->reset_code =
+      t->blocks && !has_expired && rn_reset_reason(code) != RN_REASON_NONE ? (uint8_t)code : 0;
+  k->reading.refused =
+      k->response == RESPONSE_AWAITED && (has_expired || rn_reset_is_not_run(k->reset_code));
+  if (has_expired)
+    rn_pool_retire(rn_quic_stream_conn(s));
   if (k->reading.refused)
-    try_failed(t, RN_SETBACK_OVERLOADED, RN_FORWARD_DROPPED, RN_REASON_FWD_RESET);
+    try_failed(t, has_expired ? RN_SETBACK_UNSENT : RN_SETBACK_OVERLOADED, RN_FORWARD_DROPPED,
+               RN_REASON_FWD_RESET);
   else
     try_rejected(t, RN_REASON_FWD_RESET);
   call_leave(k);

@@ -84,7 +84,7 @@ struct rn_forward_question {
   enum rn_handler_kind kind;
   const char *method; /* not NUL-terminated; NULL if it is not kept */
   uint16_t method_bytes;
-  const uint32_t *tried; /* workers that must not be chosen again */
+  const uint64_t *tried; /* keys of the workers that must not be chosen again */
   uint32_t tried_count;
   bool is_first;                     /* no worker was chosen for the call before */
   struct rn_dispatch_choice *choice; /* as in rn_dispatch_ops.pick; NULL: any worker will do */

@@ -189,7 +189,7 @@ struct fwd_call {
   uint64_t moved_ns; /* when the call last made progress */
   struct rn_timer timer;
   struct rn_list node;                  /* in rn_forward.calls */
-  uint32_t tried[RN_FORWARD_TRIES_MAX]; /* workers to avoid, until the call waits in the queue */
+  uint64_t tried[RN_FORWARD_TRIES_MAX]; /* keys of workers to avoid, until the call is queued */
   uint32_t holder;                      /* index of the client's connection, in all shares */
   uint32_t caller_key;                  /* of the client's context */
   uint32_t chunks;                      /* buffers that the call holds */

@@ -130,7 +130,7 @@ static __attribute__((noinline)) int pick_as_job(struct fwd_call *k, const struc
 /* t goes to the worker just picked. */
 static inline void take_picked(struct fwd_call *k, struct fwd_try *t, uint32_t count) {
   struct rn_forward *f = k->f;
-  k->tried[k->tried_count++] = f->picked;
+  k->tried[k->tried_count++] = f->ops->key_of(f->ctx, f->picked);
   k->try_count++;
   rn_clear(t, sizeof(*t));
   t->call = k;
@@ -300,10 +300,10 @@ static bool allowed(const struct fwd_call *k) {
 }
 
 /* Removes a worker from k->tried. */
-static void untry(struct fwd_call *k, uint32_t worker) {
+static void untry(struct fwd_call *k, uint64_t key) {
   uint8_t count = 0;
   for (uint32_t i = 0; i < k->tried_count; i++) {
-    if (k->tried[i] != worker)
+    if (k->tried[i] != key)
       k->tried[count++] = k->tried[i];
   }
   k->tried_count = count;
@@ -323,13 +323,13 @@ static int begin_next(struct fwd_try *t, struct rn_setback s, enum rn_retry_verd
   if (verdict == RN_RETRY_NO || (verdict == RN_RETRY_BUDGETED && !allowed(k)))
     return RN_ERR_NOENT;
   only_full &= s.kind != RN_SETBACK_UNMARKED || verdict == RN_RETRY_WAIT;
+  const uint64_t key = f->ops->key_of(f->ctx, t->worker);
   if (only_full)
-    untry(k, t->worker);
+    untry(k, key);
   else if (verdict == RN_RETRY_ELSEWHERE && k->tried_count == RN_FORWARD_TRIES_MAX)
     untry(k, k->tried[0]); /* the balancer remembers what that one lacks */
   queue_make_job(k, NULL);
   k->job.was_unknown = s.kind == RN_SETBACK_NO_METHOD;
-  const uint64_t key = f->ops->key_of(f->ctx, t->worker);
   if (s.kind == RN_SETBACK_LOST)
     rn_dispatch_lost_by(&k->job, key);
   if (s.kind != RN_SETBACK_UNMARKED)

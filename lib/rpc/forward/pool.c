@@ -114,10 +114,15 @@ static void peer_forget(struct rn_pool *p, struct pool_peer *peer) {
   p->stats.peers--;
 }
 
-/* If there is no room, replaces the peer that has been without connections longest. */
+/* Replaces the peer that has been without connections longest, if there is no room, or if it has
+ * no recent failure to remember. */
 static struct pool_peer *peer_new(struct rn_pool *p, const struct rn_addr *addr) {
-  if (rn_slab_free_count(p->peers) == 0 && !rn_list_empty(&p->spare))
-    peer_forget(p, RN_LIST_ENTRY(p->spare.next, struct pool_peer, spare_node));
+  if (!rn_list_empty(&p->spare)) {
+    struct pool_peer *oldest = RN_LIST_ENTRY(p->spare.next, struct pool_peer, spare_node);
+    if (rn_slab_free_count(p->peers) == 0 ||
+        (!oldest->busy && pool_now(p) > oldest->retry_ns + p->cfg.backoff_most_ns))
+      peer_forget(p, oldest);
+  }
   struct pool_peer *peer = rn_slab_take(p->peers);
   if (peer == NULL) {
     p->stats.peer_limit++;

@@ -127,6 +127,11 @@ void rn_pool_unwait(struct rn_pool *p, struct rn_pool_waiter *w);
 void rn_pool_stream_opened(struct rn_quic_conn *c);
 void rn_pool_stream_closed(struct rn_quic_conn *c);
 
+/* Gives a pool's connection no new streams, and closes it after its last one. May be called from
+ * within events. The pool does this itself once it has a successor for an outdated connection
+ * (quic/aging/lifetime.h), and when the peer's certificate has expired. */
+void rn_pool_retire(struct rn_quic_conn *c);
+
 /* Keeps the peer warm: from now on n connections to it (at most conns_per_peer) stay open, and are
  * dialled again when they end. 0: no longer. RN_OK, or RN_ERR_LIMIT. */
 int rn_pool_warm(struct rn_pool *p, const struct rn_addr *peer, uint32_t n);

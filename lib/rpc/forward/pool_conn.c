@@ -1,9 +1,11 @@
 /* lib/rpc/forward/pool_conn.c: the life of a pooled connection. */
+#include "quic/aging/lifetime.h"
 #include "rpc/forward/pool_priv.h"
 #include "util/err.h"
 
 #define DEFAULT_NAME  "localhost"
 #define CLOSE_CODE    0 /* NO_ERROR */
+#define CONFIRM_NS    UINT64_C(20000000)
 #define DIAL_EVERY_NS UINT64_C(1000000)
 /* A peer that ends connections sooner gets a back-off, like one that cannot be dialled. */
 #define SHORT_LIFE_NS UINT64_C(1000000000)
@@ -154,10 +156,10 @@ static int take_room(struct rn_pool *p, struct pool_link **out) {
   return RN_ERR_LIMIT;
 }
 
-static int pool_dial(struct rn_pool *p, struct pool_peer *peer) {
+static int pool_dial(struct rn_pool *p, struct pool_peer *peer, bool is_heir) {
   struct rn_path path = { .remote = peer->addr };
   struct pool_link *l;
-  const uint8_t nth = free_number(peer);
+  const uint8_t nth = is_heir ? peer->heir_nth : free_number(peer);
   const bool urgent = !rn_list_empty(&peer->waiters);
   int err = p->local != NULL ? p->local(p->ctx, &peer->addr, nth, urgent, &path.local) : RN_OK;
   if (err != RN_OK)
@@ -165,7 +167,7 @@ static int pool_dial(struct rn_pool *p, struct pool_peer *peer) {
   err = take_room(p, &l);
   if (err != RN_OK)
     return err;
-  *l = (struct pool_link){ .pool = p, .peer = peer, .nth = nth };
+  *l = (struct pool_link){ .pool = p, .peer = peer, .nth = nth, .is_heir = is_heir };
   const char *name = p->cfg.server_name != NULL ? p->cfg.server_name : DEFAULT_NAME;
   const struct rn_quic_dial dial = {
     &path, name, p->cfg.tls, p->cfg.offer_blocks, p->cfg.small_datagrams, p->cfg.defers_idle
@@ -192,6 +194,10 @@ static int pool_dial(struct rn_pool *p, struct pool_peer *peer) {
 }
 
 static void dial_as_wanted(struct rn_pool *p, struct pool_peer *peer) {
+  /* If this one fails, the outdated link serves on and asks again. */
+  if (peer->wants_heir && peer->dialling == 0 && !peer_in_backoff(p, peer))
+    (void)pool_dial(p, peer, true);
+  peer->wants_heir = false;
   while (wants_dial(p, peer)) {
     if (peer_in_backoff(p, peer)) {
       if (peer->warm > 0)
@@ -201,7 +207,7 @@ static void dial_as_wanted(struct rn_pool *p, struct pool_peer *peer) {
       return;
     }
     peer->more = false;
-    int err = pool_dial(p, peer);
+    int err = pool_dial(p, peer, false);
     if (err == RN_ERR_AGAIN) {
       /* To the end of the queue, so that a peer that does not answer delays no other peer. */
       peer->more = true;
@@ -296,19 +302,36 @@ void rn_pool_conn_ready(struct rn_pool *p, struct rn_quic_conn *c) {
   struct pool_link *l = rn_quic_conn_user(c);
   if (l->state != LINK_DIALLING)
     return;
-  if (p->cfg.cluster == NULL || p->cfg.cluster[0] == '\0' || !rn_quic_conn_has_blocks(c))
+  if (p->cfg.cluster != NULL && p->cfg.cluster[0] != '\0' && rn_quic_conn_has_blocks(c)) {
+    if (vet_begin(l) != RN_OK)
+      link_give_up(l, RN_ERR_LIMIT);
+  } else if (l->is_heir) { /* the peer may still refuse our certificate */
+    l->ready_ns = pool_now(p);
+    rn_wheel_set(p->wheel, &l->timer, l->ready_ns + CONFIRM_NS);
+  } else {
     link_is_ready(l);
-  else if (vet_begin(l) != RN_OK)
-    link_give_up(l, RN_ERR_LIMIT);
+  }
 }
 
 static void ask_spread(const struct rn_pool *p, struct pool_peer *peer) {
   peer->spread = p->spread != NULL ? p->spread(p->ctx, &peer->addr) : 1;
 }
 
+static void retire_number(struct pool_peer *peer, uint8_t nth) {
+  for (struct rn_list *n = peer->links.next; n != &peer->links; n = n->next) {
+    struct pool_link *l = RN_LIST_ENTRY(n, struct pool_link, peer_node);
+    if (l->nth == nth && l->state == LINK_READY) {
+      rn_pool_retire(l->c);
+      return;
+    }
+  }
+}
+
 void link_is_ready(struct pool_link *l) {
   struct rn_pool *p = l->pool;
   struct pool_peer *peer = l->peer;
+  if (l->is_heir)
+    retire_number(peer, l->nth);
   link_set_state(l, LINK_EV_READY);
   ask_spread(p, peer);
   peer->dialling--;
@@ -393,11 +416,13 @@ static void look_at_left(struct rn_pool *p, struct pool_link *l) {
   const enum rn_quic_verdict verdict = rn_quic_doubt_watch(&l->doubt, l->c);
   struct rn_path path;
   rn_quic_conn_path(l->c, &path);
-  if (verdict == RN_QUIC_HEARD)
+  if (verdict == RN_QUIC_HEARD && !l->is_retired)
     rn_pool_revive(p, &path.remote);
   else if (verdict >= RN_QUIC_SILENT)
     rn_quic_conn_tell_silent(l->c, verdict);
-  if (l->streams == 0)
+  const bool is_lost =
+      !p->cfg.keeps_silent && p->cfg.silence_ns != 0 && pool_now(p) >= silent_at_ns(l);
+  if (l->streams == 0 || is_lost)
     link_close(l);
   else
     rn_wheel_set(p->wheel, &l->timer, l->doubt.next_ns);
@@ -417,6 +442,20 @@ static void on_silence(struct rn_pool *p, struct pool_link *l) {
     link_close(l);
 }
 
+void rn_pool_retire(struct rn_quic_conn *c) {
+  struct pool_link *l = rn_quic_conn_user(c);
+  struct pool_peer *peer = l->peer;
+  if (l->state != LINK_READY)
+    return;
+  link_detach(l);
+  link_set_state(l, LINK_EV_LEAVE);
+  l->is_retired = true;
+  rn_wheel_set(l->pool->wheel, &l->timer, pool_now(l->pool));
+  if (pool_now(l->pool) - l->ready_ns < SHORT_LIFE_NS)
+    back_off(l->pool, peer);
+  dial_again(l->pool, peer);
+}
+
 static void look_at(struct rn_pool *p, struct pool_link *l) {
   const struct rn_pool_config *cfg = &p->cfg;
   struct pool_peer *peer = l->peer;
@@ -424,11 +463,20 @@ static void look_at(struct rn_pool *p, struct pool_link *l) {
     on_silence(p, l);
     return;
   }
+  if (rn_quic_conn_peer_has_expired(l->c)) {
+    rn_pool_retire(l->c);
+    return;
+  }
   if (is_spare(p, l)) {
     p->stats.idle_closed++;
     link_close(l);
     dial_again(p, peer);
     return;
+  }
+  if (peer->dialling == 0 && rn_quic_conn_is_outdated(l->c)) {
+    peer->wants_heir = true;
+    peer->heir_nth = l->nth;
+    peer_wants_dial(p, peer);
   }
   if (is_watched(l))
     (void)rn_quic_doubt_watch(&l->doubt, l->c);
@@ -442,12 +490,23 @@ static void look_at(struct rn_pool *p, struct pool_link *l) {
   rn_wheel_set(p->wheel, &l->timer, look_at_ns(l));
 }
 
+static void look_at_heir(struct rn_pool *p, struct pool_link *l) {
+  if (rn_quic_conn_is_confirmed(l->c))
+    link_is_ready(l);
+  else if (pool_now(p) - l->ready_ns >= p->cfg.dial_timeout_ns)
+    dial_too_late(p, l);
+  else
+    rn_wheel_set(p->wheel, &l->timer, pool_now(p) + CONFIRM_NS);
+}
+
 static void link_on_timer(struct rn_timer *t) {
   struct pool_link *l = RN_LIST_ENTRY(t, struct pool_link, timer);
   if (l->state == LINK_LEFT)
     look_at_left(l->pool, l);
   else if (l->state == LINK_READY)
     look_at(l->pool, l);
+  else if (l->is_heir && l->ready_ns != 0)
+    look_at_heir(l->pool, l);
   else if (!rn_wheel_excuse(l->pool->wheel, t, l->pool->cfg.dial_timeout_ns))
     dial_too_late(l->pool, l);
 }

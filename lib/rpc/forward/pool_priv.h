@@ -11,7 +11,7 @@
 #include "util/wheel.h"
 #include "wire/director_list.h"
 
-/*   DIALLING --conn_ready--> READY --silent, with streams--> LEFT
+/*   DIALLING --conn_ready--> READY --silent or retired--> LEFT
  * Each of them becomes CLOSING when we close it, and in any state conn_closed frees it. */
 enum link_state { LINK_DIALLING, LINK_READY, LINK_LEFT, LINK_CLOSING, LINK_STATE_COUNT };
 enum link_event { LINK_EV_READY, LINK_EV_LEAVE, LINK_EV_CLOSE, LINK_EV_COUNT };
@@ -30,8 +30,10 @@ struct pool_link {
   uint64_t woke_ns; /* when a stream last ended such a rest */
   struct rn_quic_doubt doubt;
   uint32_t streams;
-  uint8_t nth;   /* its number among the links of the peer, 0..63 */
-  uint8_t state; /* enum link_state; written by link_set_state only */
+  uint8_t nth;     /* its number among the links of the peer, 0..63 */
+  uint8_t state;   /* enum link_state; written by link_set_state only */
+  bool is_heir;    /* DIALLING: it will replace the outdated link with its number */
+  bool is_retired; /* LEFT, but not for its silence */
 };
 
 struct pool_peer {
@@ -50,8 +52,10 @@ struct pool_peer {
   uint32_t link_count, dialling, warm, failures;
   uint32_t spread;     /* what rn_pool.spread said last */
   uint32_t warm_round; /* rn_pool.warm_round when it was last named */
-  bool more : 1;       /* one more connection is wanted */
-  bool busy : 1;       /* its waiters are being called: it must stay */
+  uint8_t heir_nth;    /* with wants_heir: the number of an outdated link */
+  bool wants_heir : 1;
+  bool more : 1; /* one more connection is wanted */
+  bool busy : 1; /* its waiters are being called: it must stay */
 };
 
 #define SPLIT_ANSWERS 4u

@@ -8,6 +8,7 @@
 #include "quic/tls/certverify.h"
 #include "quic/window.h"
 #include "sys/clock.h"
+#include "sys/pages.h"
 #include "util/err.h"
 
 #include <errno.h>
@@ -36,7 +37,10 @@ struct rn_client {
   void *io_ctx; /* NULL: not opened */
   struct rn_wheel wheel;
   struct rn_quic_tls *tls;
-  EVP_PKEY *key; /* of our certificate; NULL: we have none */
+  /* Of our certificate and of its predecessor, by rn_quic_tls_config.key modulo 2. NULL: none. */
+  EVP_PKEY *keys[2];
+  struct rn_quic_tls_config tls_config; /* the last one. Its texts are gone, but for these two: */
+  char *cipher_suites, *groups;
   struct rn_quic *quic;
   struct rn_rpc_client *rpc;
   void *quic_mem, *rpc_mem;
@@ -47,7 +51,7 @@ struct rn_client {
   uint64_t busy_at_ns; /* the last time when there was something to do */
   bool behind;         /* the last step left datagrams unread */
   bool stepping;
-  bool offer_blocks, defers_idle;
+  bool offer_blocks, defers_idle, trusts_dev;
 };
 
 uint64_t rn_client_now(void) {
@@ -80,7 +84,8 @@ static int on_sign(void *app, const struct rn_quic_sign_req *req) {
   struct rn_client *c = app;
   uint8_t sig[RN_QUIC_SIG_BYTES_MAX];
   size_t bytes = sizeof(sig);
-  const int err = rn_certverify_sign(c->key, req->scheme, req->tbs, req->tbs_bytes, sig, &bytes);
+  const int err =
+      rn_certverify_sign(c->keys[req->key % 2], req->scheme, req->tbs, req->tbs_bytes, sig, &bytes);
   rn_quic_sign_done(c->quic, rn_quic_now(c->quic), req->job, err, sig, err == RN_OK ? bytes : 0);
   return RN_OK;
 }
@@ -186,15 +191,13 @@ static void fill_params(const struct rn_client_config *cfg, struct rn_client *c,
 /* Room for many large answers at a time. This is address space: only what they use takes memory. */
 #define BODIES_LEAST (UINT64_C(1) << 30)
 
-static void give_back(void *pages, size_t bytes) { (void)madvise(pages, bytes, MADV_DONTNEED); }
-
 static int make_endpoint(struct rn_client *c, const struct rn_client_config *cfg) {
   struct rn_quic_params params;
   fill_params(cfg, c, &params);
   const uint64_t bodies = (uint64_t)cfg->max_body_bytes * 4;
   const struct rn_rpc_client_limits limits = { .calls = cfg->calls,
                                                .unary_bytes = cfg->unary_bytes,
-                                               .give_back = give_back,
+                                               .give_back = rn_sys_give_back,
                                                .body_bytes =
                                                    bodies > BODIES_LEAST ? bodies : BODIES_LEAST };
   c->quic_bytes = rn_quic_footprint(&params.limits);
@@ -211,6 +214,38 @@ static int make_endpoint(struct rn_client *c, const struct rn_client_config *cfg
   return err;
 }
 
+static struct rn_quic_tls_config with_files(const struct rn_client *c,
+                                            const struct rn_client_config *cfg) {
+  struct rn_quic_tls_config tls = c->tls_config;
+  tls.cert_pem = cfg->cert_pem;
+  tls.cert_pem_bytes = cfg->cert_pem_bytes;
+  tls.ca_pem = cfg->ca_pem;
+  tls.ca_pem_bytes = cfg->ca_pem_bytes;
+  return tls;
+}
+
+int rn_client_renew(struct rn_client *c, const struct rn_client_config *cfg, char *err_text,
+                    size_t err_text_bytes) {
+  struct rn_quic_tls_config tls = with_files(c, cfg);
+  EVP_PKEY *key = NULL;
+  int err = cfg->cert_pem != NULL ? rn_client_key(cfg, &key, err_text, err_text_bytes) : RN_OK;
+  /* A handshake that has begun still needs the key before. */
+  tls.key += key != NULL && EVP_PKEY_eq(key, c->keys[tls.key % 2]) != 1;
+  if (err == RN_OK)
+    err = rn_quic_tls_prepare(c->tls, &tls, err_text, err_text_bytes);
+  if (err != RN_OK) {
+    EVP_PKEY_free(key);
+    return err;
+  }
+  (void)rn_quic_tls_use(c->tls);
+  if (c->trusts_dev)
+    rn_quic_tls_vouch(c->tls, &rn_dev_voucher);
+  EVP_PKEY_free(c->keys[tls.key % 2]);
+  c->keys[tls.key % 2] = key;
+  c->tls_config.key = tls.key;
+  return RN_OK;
+}
+
 int rn_client_new(const struct rn_client_config *cfg, const struct rn_client_events *ev, void *user,
                   struct rn_client **out, char *err_text, size_t err_text_bytes) {
   struct rn_client *c = calloc(1, sizeof(*c));
@@ -223,25 +258,27 @@ int rn_client_new(const struct rn_client_config *cfg, const struct rn_client_eve
   rn_wheel_init(&c->wheel, rn_client_now());
   c->io = cfg->io != NULL ? cfg->io : &rn_client_io_udp;
   c->io_ctx = cfg->io != NULL ? cfg->io_ctx : NULL;
-  const struct rn_quic_tls_config tls = { .cert_pem = cfg->cert_pem,
-                                          .cert_pem_bytes = cfg->cert_pem_bytes,
-                                          .ca_pem = cfg->ca_pem,
-                                          .ca_pem_bytes = cfg->ca_pem_bytes,
-                                          .cipher_suites = cfg->cipher_suites,
-                                          .groups = cfg->groups,
-                                          .session_tickets = cfg->resume,
-                                          .role = RN_TLS_CLIENT,
-                                          .library = rn_client_tls_library() };
-  int err = tls.library != NULL ? RN_OK : RN_ERR_CRYPTO;
+  c->cipher_suites = cfg->cipher_suites != NULL ? strdup(cfg->cipher_suites) : NULL;
+  c->groups = cfg->groups != NULL ? strdup(cfg->groups) : NULL;
+  c->tls_config = (struct rn_quic_tls_config){ .cipher_suites = c->cipher_suites,
+                                               .groups = c->groups,
+                                               .session_tickets = cfg->resume,
+                                               .role = RN_TLS_CLIENT,
+                                               .library = rn_client_tls_library() };
+  const struct rn_quic_tls_config tls = with_files(c, cfg);
+  const bool has_names = (c->cipher_suites != NULL) == (cfg->cipher_suites != NULL) &&
+                         (c->groups != NULL) == (cfg->groups != NULL);
+  int err = tls.library != NULL && has_names ? RN_OK : RN_ERR_CRYPTO;
   if (err != RN_OK)
     snprintf(err_text, err_text_bytes, "OpenSSL has no memory or thread-local key left");
   else if (cfg->cert_pem != NULL)
-    err = rn_client_key(cfg, &c->key, err_text, err_text_bytes);
+    err = rn_client_key(cfg, &c->keys[0], err_text, err_text_bytes);
   if (err == RN_OK)
     err = rn_quic_tls_new(&tls, &c->tls, err_text, err_text_bytes);
   if (err != RN_OK)
     goto fail;
-  if (cfg->trusts_dev)
+  c->trusts_dev = cfg->trusts_dev;
+  if (c->trusts_dev)
     rn_quic_tls_vouch(c->tls, &rn_dev_voucher);
   if (c->io_ctx == NULL) {
     struct rn_udp *udp = NULL;
@@ -285,7 +322,10 @@ void rn_client_free(struct rn_client *c) {
   if (c->io_ctx != NULL)
     c->io->close(c->io_ctx);
   rn_quic_tls_free(c->tls);
-  EVP_PKEY_free(c->key);
+  EVP_PKEY_free(c->keys[0]);
+  EVP_PKEY_free(c->keys[1]);
+  free(c->cipher_suites);
+  free(c->groups);
   free(c);
 }
 

@@ -61,6 +61,10 @@ void rn_client_defaults(struct rn_client_config *cfg);
 /* ev and its functions may be NULL. RN_OK, or an error with err_text saying what was wrong. */
 int rn_client_new(const struct rn_client_config *cfg, const struct rn_client_events *ev, void *user,
                   struct rn_client **out, char *err_text, size_t err_text_bytes);
+/* Later dials use the trust anchors, certificate and key of cfg, whose other fields are not read.
+ * RN_OK; or an error with err_text, and nothing has changed. */
+int rn_client_renew(struct rn_client *c, const struct rn_client_config *cfg, char *err_text,
+                    size_t err_text_bytes);
 /* Closes every connection with NO_ERROR, sends that, and frees. NULL is fine. */
 void rn_client_free(struct rn_client *c);
 

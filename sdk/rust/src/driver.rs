@@ -75,9 +75,14 @@ pub fn thread_lost() -> RpcError {
     RpcError::InternalError("the thread of rpcnet-app has ended".into())
 }
 
-/// Unlike eprintln, it does not panic if stderr is closed.
+/// Unlike eprintln, it neither panics if stderr is closed, nor waits for a reader that has stalled.
 pub fn warn(text: impl Display) {
-    let _ = writeln!(std::io::stderr(), "rpcnet-app: {text}");
+    const BUSY_MS: c_int = 2; // a terminal has no room while another process writes to it
+    let mut log = libc::pollfd { fd: libc::STDERR_FILENO, events: libc::POLLOUT, revents: 0 };
+    // SAFETY: the pointer is that of one pollfd.
+    if unsafe { libc::poll(&mut log, 1, BUSY_MS) } != 0 {
+        let _ = std::io::stderr().write_all(format!("rpcnet-app: {text}\n").as_bytes());
+    }
 }
 
 struct App {

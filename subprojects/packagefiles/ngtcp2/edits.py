@@ -148,8 +148,45 @@ FIXES = [
 # The number of packets that the record `ent` stands for: lib/quic/quirks/runs.h.
 RUN_PACKETS = "(1u + (ent->flags >> 10))"
 
+
+def bytes_between(first, end):
+    """An expression in C. The streams of CRYPTO frames leave `end` at zero."""
+    return f"({end} > {first} ? {end} - {first} : 0)"
+
+
+# The frames that an honest sender makes of a stream's unacknowledged bytes. An item has more than 4 bytes, and no lcore has more
+# than 250,000 small packets in flight.
+UNACKED = bytes_between("ngtcp2_strm_get_acked_offset(strm)", "strm->tx.offset")
+SENT_PIECES = f"ngtcp2_min({UNACKED} / 4, 250000 + {UNACKED} / 1024)"
+
 # Our own settings and hooks. Upstream would need a new interface for each.
 HOOKS = [
+    Edit(
+        "ngtcp2_strm.c", "ngtcp2_strm_streamfrq_push", r">= 8000",
+        f">= 8000 + {SENT_PIECES}",
+        why="An outage loses a whole window, and ours holds more than 8,000 frames. The cap ended the"
+        " connection. It still stops a peer that makes us send single bytes.",
+        upstream="Scale the cap with the bytes that are not acknowledged.",
+    ),
+    Edit(
+        "ngtcp2_strm.c", "ngtcp2_strm_ack_data", r">= 4000",
+        f">= 4000 + {SENT_PIECES} / 2",
+        why="The same, if a full queue drops every second packet.",
+        upstream="The same.",
+    ),
+    Edit(
+        "ngtcp2_strm.c", "ngtcp2_strm_recv_reordering", r"strm_rob_heavily_fragmented\(strm->rx\.rob\)",
+        f"ngtcp2_ksl_len(&strm->rx.rob->gapksl) >= 4000 + {bytes_between('ngtcp2_strm_rx_offset(strm)', 'strm->rx.max_offset')} / 256",
+        why="The same for the receiver.",
+        upstream="Scale the cap with the stream's window.",
+    ),
+    Edit(
+        "ngtcp2_conn.c", "conn_required_num_new_connection_id", r"if \(lim == 0\)",
+        "if (lim == 0 || len >= conn->remote.transport_params->active_connection_id_limit + conn->scid.num_retired)",
+        why="lib/quic/aging/renew.c issues one ID beyond the peer's limit, which retires the others."
+        " The subtraction below then wrapped around.",
+        upstream="A function that sends Retire Prior To.",
+    ),
     Edit(
         "ngtcp2_strm.c", "strm_rob_init", r"8 \* 1024", "2 * 1024",
         why="One byte that comes before its turn took 8 KiB: a client took an lcore's memory for connections with four times fewer streams.",

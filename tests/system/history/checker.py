@@ -64,7 +64,7 @@ def of_errors(history: History, orders: list[Order], spared: list[str]) -> Viola
             if outcome.code == "DEADLINE_EXCEEDED" or (outcome.has_run == "no" and outcome.took_ms >= order.timeout_ms - rules.CLOCKS_MS):
                 if not hasty:
                     yield "no call is stuck", story
-            elif outcome.code == "RESOURCE_EXHAUSTED" and outcome.has_run == "no":
+            elif outcome.code == "RESOURCE_EXHAUSTED" and (outcome.has_run == "no" or (outcome.has_run == "?" and not history.runs[order.id])):
                 if not hasty:
                     yield "overload refuses only what cannot be served", story
             elif outcome.code in ("UNAVAILABLE", "RESOURCE_EXHAUSTED"):  # lost, or lost and then without a place for its next try

@@ -27,6 +27,15 @@ def codes_of(node: Node, total: Counter, methods: list[dict]) -> Counter:
     return codes
 
 
+def use_of(name: str, pid: int, kinds: str = "Anon|Shmem") -> tuple[int, int]:
+    """The KiB of resident memory without files, and the descriptors."""
+    try:
+        kib = sum(map(int, re.findall(rf"Rss(?:{kinds}):\s*(\d+)", Path(f"/proc/{pid}/status").read_text(encoding="utf-8"))))
+        return kib, len(os.listdir(f"/proc/{pid}/fd"))
+    except FileNotFoundError:
+        raise Failed(f"{name} has ended") from None
+
+
 class Cluster:
     """Two directors and three workers. The first of each has two lcores."""
 
@@ -77,8 +86,5 @@ class Cluster:
         processes = {f"{node.name}/{name}": pid for node in self.nodes.values() for name, pid in node.pids().items()}
         processes.update((program.name, program.process.pid) for program in (*self.services.values(), *self.callers))
         for name, pid in processes.items():
-            try:
-                kib = sum(map(int, re.findall(r"Rss(?:Anon|Shmem):\s*(\d+)", Path(f"/proc/{pid}/status").read_text(encoding="utf-8"))))
-                self.stage.note("use", period=period, process=f"{name}:{pid}", kib=kib, descriptors=len(os.listdir(f"/proc/{pid}/fd")))
-            except FileNotFoundError:
-                raise Failed(f"{name} has ended") from None
+            kib, descriptors = use_of(name, pid)
+            self.stage.note("use", period=period, process=f"{name}:{pid}", kib=kib, descriptors=descriptors)

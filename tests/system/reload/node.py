@@ -1,6 +1,8 @@
 """Probes of the sections node, http and lcores."""
 
 import asyncio
+import os
+import signal
 
 from .apps import serves
 from .scene import AN_HOUR, begin
@@ -47,6 +49,14 @@ async def drain_timeout(look):
     await peer.echo(1)  # so the node has the call before it
     await look.ask("drain")
     return await look.soon(lambda: look.node.process.poll() is not None) and "1 calls have not finished in time" in look.node.log()
+
+
+@probe("node.hang_timeout", "3s", {"node.hang_timeout": NEVER}, alone=True, slow=True)
+async def hang_timeout(look):
+    await look.client.end()
+    os.kill(pid := look.node.pids()["dataplane"], signal.SIGSTOP)
+    look.undo.callback(os.kill, pid, signal.SIGCONT)
+    return await look.soon(lambda: "has made no progress" in look.node.log())
 
 
 @probe("node.log_level", "debug")

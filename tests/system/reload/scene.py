@@ -7,7 +7,9 @@ import json
 import struct
 import subprocess
 import time
+from pathlib import Path
 
+from almanac import Authority, replace
 from nodes import BUILD, PATIENCE_S, PORT, Failed, check, run
 from quic_peer import Stream, Target, request, response
 
@@ -80,6 +82,8 @@ class Scene:
         cert = f"{world.certs}/node.crt"
         # A third certificate, for the key of the first.
         run("openssl", "req", "-x509", "-key", f"{world.certs}/node.key", "-subj", "/CN=renewed", "-addext", "subjectAltName=DNS:localhost", "-out", f"{self.other}/renewed.crt")
+        self.authority = Authority("brief")
+        replace(f"{self.other}/brief-ca.crt", self.authority.pem + Path(cert).read_bytes())
         self.sha256 = run("openssl", "x509", "-in", cert, "-noout", "-fingerprint", "-sha256").partition("=")[2].strip()
         self.director = world.add("director", director={"enabled": True, "routes": [ROUTE]}, apps={"grace": "none"})
         self.near = world.add("near", cluster={"enabled": True, "tags": {"role": "worker", "zone": "a", **BOTH}})

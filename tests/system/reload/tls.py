@@ -73,3 +73,12 @@ async def session_tickets(look):
 async def early_data(look):
     target = look.target()
     return (await target.call_early("reverse", b"ab", **await target.session()))[1]
+
+
+@probe("tls.enforce_expiry", True, {"tls.ca": "{other}/brief-ca.crt"}, slow=True)
+async def enforce_expiry(look):
+    brief = f"{look.scene.other}/brief"
+    look.scene.authority.issue(brief, "brief", 4)
+    risen = await look.rise("quic.conns_expired")
+    await look.connect(shows=brief)
+    return await look.soon(risen)

@@ -142,14 +142,14 @@ class Stage(Fleet):
                                        place=place, servers=servers, tls=True, name=name)
         return gateway.start()
 
-    def caller(self, name: str, style: str, place: Place, servers: list[Node], via: str, identity: str | None) -> Program:
+    def caller(self, name: str, style: str, place: Place, servers: list[Node], via: str, identity: str | None, **env: str) -> Program:
         files = [f"{self.world.work}/{identity}.tls/node.{end}" for end in ("crt", "key")] if identity else []
         self.note("caller", name=name, address=place.ip4, identity=identity and f"dns:{identity}", via=via, stream_deadlines=CALLERS[style].stream_deadlines)
         dialled = [self.gateway(f"gateway-of-{name}", place, servers)] if CALLERS[style].needs_gateway else servers
         # Callers have a thread for each call. With an arena for each, malloc would keep the sum of their peaks, which hides what is in use.
         process = self._start(name, [*place.enter, *CALLERS[style].command(), ",".join(server.addr for server in dialled), *files],
                               MALLOC_ARENA_MAX="1", MALLOC_MMAP_THRESHOLD_="65536",
-                              RPCNET_CALL=str(ROOT / BUILD / "tools/rpcnet-call"))
+                              RPCNET_CALL=str(ROOT / BUILD / "tools/rpcnet-call"), **env)
         self.programs[name] = Program(name, style, process, via=via)
         return self.programs[name]
 

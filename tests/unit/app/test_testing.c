@@ -296,10 +296,13 @@ static int take_a_built_in_name(struct rpcnet_app *app) {
   return rpcnet_app_unary(app, "echo", mirror);
 }
 
-TEST_WITH(without_examples_their_names_are_free, begin, end) {
-  const struct rpcnet_test_options o = { RPCNET_SIZE(o), .no_examples = 1 };
+static int take_a_name_of_the_node(struct rpcnet_app *app) {
+  return rpcnet_app_unary(app, "health", mirror);
+}
+
+TEST_WITH(the_names_of_examples_are_free, begin, end) {
   (void)state;
-  struct rpcnet_test *other = rpcnet_test_open(take_a_built_in_name, &o);
+  struct rpcnet_test *other = rpcnet_test_open(take_a_built_in_name, NULL);
   expect(rpcnet_client_call(rpcnet_test_client(other), "echo", "a", 1, 0), RPCNET_ANSWER_OK, "a");
   assert_int_equal(rpcnet_test_close(other), 0);
 }
@@ -340,11 +343,10 @@ TEST_WITH(an_aborted_call_fails_at_once_and_is_cancelled, begin, end) {
 TEST_WITH(close_reports_the_mistakes_of_a_service, begin, end) {
   const struct rpcnet_test_options o = { RPCNET_SIZE(o), .drain_ms = 1 };
   (void)state;
-  struct rpcnet_test *bad = rpcnet_test_open(take_a_built_in_name, NULL);
+  struct rpcnet_test *bad = rpcnet_test_open(take_a_name_of_the_node, NULL);
   cl = rpcnet_test_client(bad);
-  expect(call("echo", ""), RPCNET_ANSWER_MISUSE,
-         "the node refuses the method echo: every node serves it itself, unless rpc.examples "
-         "is false (the option no_examples)");
+  expect(call("health", ""), RPCNET_ANSWER_MISUSE,
+         "the node refuses the method health: every node serves it itself");
   assert_int_equal(rpcnet_test_close(bad), 1);
 
   bad = rpcnet_test_open(setup, &o);

@@ -79,6 +79,7 @@ TEST_WITH(each_client_trusts_only_its_own_ca, setup, teardown) {
   struct pki *other = pki_new(PKI_P256);
   size_t bytes;
   f->cl = rpcnet_client_open(f->at, NULL);
+  expect(echo(f->cl), RPCNET_ANSWER_OK, 1, "x"); /* its next dial would read the file again */
   write_file(f->ca, pki_cert_pem(other, &bytes));
   struct rpcnet_client *second = rpcnet_client_open(f->at, NULL);
   expect(echo(f->cl), RPCNET_ANSWER_OK, 1, "x");

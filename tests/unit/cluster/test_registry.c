@@ -344,8 +344,7 @@ static void a_slot_stays_while_its_worker_is_a_member(void **state) {
   put(2, RN_SWIM_ALIVE, "");
   refresh();
   assert_int_equal(worker(0, 2)->slot, two);
-  /* The slot is freed when the worker is no longer a member. It is reused after all other free
-   * slots. */
+  /* The slot is freed when the worker is no longer a member. It is not reused at once. */
   put(2, RN_SWIM_LEFT, "");
   rn_members_bury(members, UINT64_MAX);
   refresh();
@@ -353,6 +352,18 @@ static void a_slot_stays_while_its_worker_is_a_member(void **state) {
   put(5, RN_SWIM_ALIVE, "");
   refresh();
   assert_int_not_equal(worker(0, 5)->slot, two);
+}
+
+static void passing_workers_take_few_slots(void **state) {
+  (void)state;
+  one_route(NULL);
+  for (uint32_t host = 2; host < 200; host++) {
+    put(host, RN_SWIM_ALIVE, "");
+    refresh();
+    assert_in_range(worker(0, host)->slot, 0, 65);
+    put(host, RN_SWIM_LEFT, "");
+    rn_members_bury(members, UINT64_MAX);
+  }
 }
 
 static void a_registry_that_follows_another_has_its_slots(void **state) {
@@ -490,6 +501,7 @@ int main(void) {
     CASE(a_member_without_calls_has_a_reason),
     CASE(weight_and_zone_come_from_tags),
     CASE(a_slot_stays_while_its_worker_is_a_member),
+    CASE(passing_workers_take_few_slots),
     CASE(a_registry_that_follows_another_has_its_slots),
     CASE(too_many_workers_are_left_out_and_counted),
     CASE(no_id_displaces_a_worker_that_has_answered),

@@ -198,7 +198,7 @@ static void names_of_others_are_refused_with_their_owner(void **state) {
   int a = attach(&first), b = attach(&second);
   serves(a, &first, 0, "greet");
   serves(b, &second, 0, "greet"); /* another application of the same user */
-  ask(b, RN_ATTACH_SERVE, 1, "echo");
+  ask(b, RN_ATTACH_SERVE, 1, "health");
   refused(b, "every node serves itself");
   ask(b, RN_ATTACH_SERVE, 1, "Inference.other");
   refused(b, "forwarded by a route");

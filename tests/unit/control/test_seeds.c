@@ -109,6 +109,20 @@ static void a_large_name_leaves_room_for_other_seeds(void **state) {
   assert_int_equal(rn_seeds_addrs(&seeds, addrs), 3);
 }
 
+static void a_joined_seed_without_a_member_gives_way(void **state) {
+  (void)state;
+  struct rn_target joined = target("192.0.2.9");
+  uint8_t no_net = 9;
+  begin(NULL, NULL);
+  for (joined.addr.port = 1; joined.addr.port <= RN_SEEDS_JOINED_MAX; joined.addr.port++)
+    assert_int_equal(rn_seeds_join(&seeds, &joined), RN_OK);
+  rn_seeds_look(&seeds, is_in_net, &no_net, S);
+  assert_int_equal(rn_seeds_join(&seeds, &joined), RN_ERR_LIMIT);
+  rn_seeds_look(&seeds, is_in_net, &no_net, S + RN_SEEDS_EVERY_NS);
+  assert_int_equal(rn_seeds_join(&seeds, &joined), RN_OK);
+  assert_int_equal(seeds.count, RN_SEEDS_JOINED_MAX);
+}
+
 static void a_reload_keeps_what_was_joined_or_found(void **state) {
   (void)state;
   struct rn_target joined = target("192.0.2.9");
@@ -187,6 +201,7 @@ int main(void) {
     cmocka_unit_test(a_name_without_a_member_is_looked_up_often_at_first),
     cmocka_unit_test(addresses_outlast_a_name_server_but_not_their_name),
     cmocka_unit_test(a_large_name_leaves_room_for_other_seeds),
+    cmocka_unit_test(a_joined_seed_without_a_member_gives_way),
     cmocka_unit_test(a_reload_keeps_what_was_joined_or_found),
     cmocka_unit_test(a_resolver_that_lies_hangs_or_dies_is_replaced),
   };

@@ -411,7 +411,7 @@ static void names_that_cannot_be_are_refused(void **state) {
   serve_method(0, 1, RN_ATTACH_STREAMING, "ab", false, RN_ERR_INVAL);
   serve_method(0, 256, RN_ATTACH_UNARY, "ab", false, RN_ERR_INVAL);
   serve_method(0, 1, 2, "ab", false, RN_ERR_INVAL);
-  serve_method(0, 1, RN_ATTACH_UNARY, "echo", false, RN_ERR_EXIST); /* built in */
+  serve_method(0, 1, RN_ATTACH_UNARY, "health", false, RN_ERR_EXIST); /* built in */
   serve_method(0, 1, RN_ATTACH_UNARY, "app.echo", false, RN_ERR_EXIST);
   serve_method(0, 7, RN_ATTACH_UNARY, "app.echo", false, RN_OK); /* repeated after a crash */
   serve_method(0, 1, RN_ATTACH_UNARY, longest, false, RN_OK);

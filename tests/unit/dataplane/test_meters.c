@@ -108,6 +108,13 @@ static void a_worker_that_comes_back_has_its_counts(void **state) {
   assert_int_equal(table.of[idx].begun, 2);
 }
 
+static void passing_workers_touch_only_a_part_of_the_table(void **state) {
+  (void)state;
+  for (uint32_t i = 0; i < 200; i++)
+    workers_are(i, i + 1);
+  assert_int_equal(workers.workers[66].key, 0);
+}
+
 static void a_new_worker_gets_a_meter_only_from_one_that_is_gone_and_idle(void **state) {
   (void)state;
   workers_are(0, 256);
@@ -129,6 +136,7 @@ int main(void) {
     cmocka_unit_test_setup_teardown(calls_of_one_turn_get_its_time, start, stop),
     cmocka_unit_test_setup_teardown(garbage_is_read_as_a_printable_name_or_not_at_all, start, stop),
     cmocka_unit_test_setup_teardown(a_worker_that_comes_back_has_its_counts, start, stop),
+    cmocka_unit_test_setup_teardown(passing_workers_touch_only_a_part_of_the_table, start, stop),
     cmocka_unit_test_setup_teardown(a_new_worker_gets_a_meter_only_from_one_that_is_gone_and_idle,
                                     start, stop),
   };

@@ -275,11 +275,8 @@ static void metadata_goes_ahead_of_the_items(void **state) {
 
 static int add_echo(struct rpcnet_app *app) { return rpcnet_app_unary(app, "echo", run_action); }
 
-static void without_examples_a_plugin_may_have_their_names(void **state) {
+static void a_plugin_may_have_the_name_of_an_example(void **state) {
   (void)state;
-  assert_int_equal(add(add_echo), RN_ERR_CONFIG);
-  assert_non_null(strstr(why, "unless rpc.examples is false"));
-  rn_plugins_free_examples();
   assert_int_equal(add(add_echo), RN_OK);
 }
 
@@ -479,7 +476,7 @@ int main(void) {
     cmocka_unit_test_setup_teardown(metadata_goes_ahead_of_the_items, begin_with_blocks, stop),
     cmocka_unit_test_setup_teardown(only_a_plugin_that_expects_empty_items_gets_them,
                                     begin_with_blocks, stop),
-    CASE(without_examples_a_plugin_may_have_their_names),
+    CASE(a_plugin_may_have_the_name_of_an_example),
     CASE(a_later_handler_finishes_a_call),
     CASE(a_finished_call_cannot_reach_the_next_in_its_slot),
     CASE(another_thread_cannot_use_a_call),

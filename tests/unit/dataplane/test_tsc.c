@@ -21,8 +21,24 @@ static void right_rate_stays_right_for_days(void **state) {
   (void)state;
   struct rn_tsc t;
   rn_tsc_init(&t, 2600000000u, ticks(2600000000u, 0), 0);
-  assert_in_range(error_at(&t, 2600000000u, 86400 * S) + 100000, 0,
-                  200000); /* rounding of the rate: 1 ppb */
+  for (uint64_t ns = 200 * MS; ns <= 86400 * S; ns += 200 * MS)
+    rn_tsc_adjust(&t, ticks(2600000000u, ns), ns);
+  assert_in_range(error_at(&t, 2600000000u, 86400 * S + 100 * MS) + 10, 0, 20);
+}
+
+/* The kernel's clock does not count a sleep. The counter may, or it begins anew. */
+static void after_a_jump_it_takes_the_time_of_the_kernel(void **state) {
+  (void)state;
+  static const int64_t jumps_ms[] = { -3600000, -150, 500, 8 * 3600000 };
+  for (size_t k = 0; k < sizeof(jumps_ms) / sizeof(jumps_ms[0]); k++) {
+    struct rn_tsc t;
+    const uint64_t tsc = ticks(S, 100 * MS) + (uint64_t)jumps_ms[k] * MS;
+    rn_tsc_init(&t, S, ticks(S, 0), 0);
+    assert_false(rn_tsc_has_jumped(&t, ticks(S, 300 * MS)));
+    assert_true(rn_tsc_has_jumped(&t, tsc));
+    rn_tsc_adjust(&t, tsc, 100 * MS);
+    assert_int_equal(rn_tsc_ns(&t, tsc + 200 * MS), 300 * MS);
+  }
 }
 
 static void wrong_rate_is_corrected(void **state) {
@@ -134,6 +150,7 @@ static void two_pairs_give_the_rate(void **state) {
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(right_rate_stays_right_for_days),
+    cmocka_unit_test(after_a_jump_it_takes_the_time_of_the_kernel),
     cmocka_unit_test(wrong_rate_is_corrected),
     cmocka_unit_test(time_never_goes_back),
     cmocka_unit_test(far_ahead_it_goes_on_at_half_the_rate),

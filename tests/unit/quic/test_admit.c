@@ -213,6 +213,21 @@ static void another_servers_token_counts_as_no_token(void **state) {
   assert_int_equal(stats(w)->half_open, 8);
 }
 
+static void a_new_token_replaces_an_expired_one(void **state) {
+  struct world *w = *state;
+  const uint8_t token[40] = { 0 };
+  w->client.params.config.address_token_ns = UINT64_C(60000000000);
+  start(w);
+  struct rn_quic *q = w->client.q;
+  newtoken_keep(q, &server_addr, token, sizeof(token));
+  q->wall_ahead_ns += UINT64_C(59000000000);
+  newtoken_keep(q, &server_addr, token, sizeof(token));
+  assert_int_equal(q->kept_count, 2);
+  q->wall_ahead_ns += UINT64_C(2000000000);
+  newtoken_keep(q, &server_addr, token, sizeof(token));
+  assert_int_equal(q->kept_count, 2);
+}
+
 /* The server decides itself when it sends Retry. */
 static void start_with_8_half_open(struct world *w) {
   w->server.params.limits.half_open = w->server.params.limits.sign_jobs = 8;
@@ -463,6 +478,7 @@ int main(void) {
     CASE(long_initials_have_a_few_places_in_the_line),
     CASE(version_2_is_answered_with_version_negotiation),
     CASE(another_servers_token_counts_as_no_token),
+    CASE(a_new_token_replaces_an_expired_one),
     CASE(retry_starts_by_itself_and_stops),
     CASE(a_prefix_over_its_rate_has_to_prove_its_address),
     CASE(without_retry_a_prefix_over_its_rate_is_dropped),

@@ -253,6 +253,36 @@ static void a_client_lets_answers_wait_for_its_memory(void **state) {
     succeeds(&outcomes[i], LARGE, 900);
 }
 
+static size_t given_back;
+
+static void take_pages(void *pages, size_t n) {
+  memset(pages, 0, n);
+  given_back += n;
+}
+
+static void a_client_gives_back_its_memory_after_a_peak(void **state) {
+  struct rn_rpc_client *client = world->client.client;
+  (void)state;
+  client->give_back = take_pages;
+  given_back = 0;
+  echoes(bytes, 40000);
+  run_ms(3100);
+  assert_int_equal(given_back, 0); /* that was no peak */
+  for (int i = 0; i < 3; i++) {
+    convert(&outcomes[i], 1);
+    succeeds(&outcomes[i], LARGE, 900);
+    run_ms(2000);
+  }
+  assert_int_equal(given_back, 0);
+  run_ms(1100);
+  assert_true(given_back >= LARGE);
+  uint8_t *held = memcpy(rn_buddy_alloc(client->bodies, LARGE, NULL), bytes, LARGE);
+  rn_buddy_give_back_all(client->bodies, take_pages);
+  assert_memory_equal(held, bytes, LARGE);
+  rn_buddy_free(client->bodies, held);
+  assert_int_equal(rn_buddy_check(client->bodies), RN_OK);
+}
+
 static void a_window_grows_only_for_a_fast_stream(void **state) {
   (void)state;
   struct rn_rpc_client_call *c = stream(&outcomes[0], "upload");
@@ -361,6 +391,7 @@ int main(void) {
     BOTH(the_newest_call_beyond_the_share_is_refused),
     BOTH(whole_requests_that_wait_leave_room_for_others),
     BOTH(a_client_lets_answers_wait_for_its_memory),
+    BOTH(a_client_gives_back_its_memory_after_a_peak),
     BOTH(a_window_grows_only_for_a_fast_stream),
     BOTH(false_lengths_block_nobody),
     BOTH(a_slow_sender_loses_its_memory),

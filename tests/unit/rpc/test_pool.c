@@ -417,6 +417,15 @@ static void forgets_peers_that_are_of_no_use_first(void **state) {
   run_ms(100);
 }
 
+static void passing_peers_take_each_others_place(void **state) {
+  (void)state;
+  for (unsigned int i = 0; i < 3; i++) {
+    assert_int_equal(get(i, 10 + i), RN_ERR_AGAIN);
+    run_ms(1100 + 2 * (unsigned int)(w->params.config.backoff_most_ns / MS));
+    assert_int_equal(stats()->peers, 1);
+  }
+}
+
 static void dropped_peer_loses_its_connections(void **state) {
   (void)state;
   const struct rn_addr a = addr(0), b = addr(1);
@@ -527,6 +536,7 @@ int main(void) {
     CASE(a_call_on_a_resting_connection_has_the_usual_time),
     CASE(full_pool_makes_room_from_idle_ones),
     CASE(forgets_peers_that_are_of_no_use_first),
+    CASE(passing_peers_take_each_others_place),
     CASE(dropped_peer_loses_its_connections),
     CASE(refusals_reach_the_caller_and_leave_nothing),
     CASE(connections_without_calls_take_turns),

@@ -8,6 +8,7 @@ http:
 tls:
   cert: /etc/rpcnet-tls/tls.crt
   key: /etc/rpcnet-tls/tls.key
+  enforce_expiry: true
   ca: /etc/rpcnet-tls/ca.crt
 port:
   interface: eth0

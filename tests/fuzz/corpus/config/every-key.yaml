@@ -8,6 +8,7 @@ node:
   dataplane_user: 59802:59802
   sandbox: true
   log_level: info
+  hang_timeout: 30s
 
 admin:
   socket: control.sock
@@ -43,6 +44,7 @@ tls:
   cipher_suites: []
   groups: []
   session_tickets_enabled: true
+  enforce_expiry: true
 
 quic:
   max_concurrent_streams: 10000

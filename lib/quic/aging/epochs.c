@@ -1,4 +1,4 @@
-/* lib/quic/epochs.c: the keys of several epochs of the secret, all valid.
+/* lib/quic/aging/epochs.c: the keys of several epochs of the secret, all valid.
  *
  * New connection IDs, tokens and tickets are made with the current epoch's keys. A received
  * connection ID or token names its epoch by three bits, and several epochs may have the same three
@@ -6,15 +6,16 @@
  *
  *   octet 0 of a connection ID --> config id --> newest epoch with it --> older epoch --> ...
  *
- * A peer may keep its connection IDs for as long as it likes: no frame that we can send makes it
- * drop them. So an epoch stays here after its tokens and tickets are refused, until RN_QUIC_EPOCHS
- * newer epochs have come. Then the connections that still hold its connection IDs are closed. */
+ * An epoch stays here after its tokens and tickets are refused, because open connections still use
+ * its connection IDs. renew.c replaces these. An epoch whose IDs a silent peer still has is kept
+ * beyond its turn: rn_quic_keys_keep. */
 #include "quic/quic_priv.h"
 
 #include <string.h>
 
-#define SCIDS_MAX                                                                                  \
-  32u /* connection IDs that a peer may hold at once. More than enough: ngtcp2 gives it 8 */
+#include "quic/quirks/ids.h"
+
+#define HELD_AGE (RN_QUIC_EPOCHS / 2) /* of the epochs that rn_quic_keys_held names */
 
 struct epoch {
   struct rn_secret_keys keys; /* unchanged, to notice other keys for the same epoch */
@@ -29,6 +30,7 @@ struct epochs {
   struct epoch *current;
   uint32_t oldest; /* tokens of epochs before this one are refused */
   uint32_t serial; /* of the last connection ID with a clear server ID */
+  struct rn_epoch_set kept;
   uint32_t gone_count;
   uint64_t gone_until_ns;
   uint64_t gone[RN_QUIC_GONE_MAX];
@@ -235,28 +237,50 @@ const struct rn_token_codec *epochs_address_now(const struct rn_quic *q) {
 
 /* ---- rotation ---- */
 
-/* True when the peer may still send to a connection ID that e made. */
-static bool holds(struct rn_quic_conn *c, const struct epoch *e) {
-  ngtcp2_cid held[SCIDS_MAX];
-  size_t n = ngtcp2_conn_get_scid(c->ng, NULL);
-  if (n > SCIDS_MAX)
-    return true;
-  ngtcp2_conn_get_scid(c->ng, held);
-  for (size_t i = 0; i < n; i++) {
-    struct rn_cid id;
-    if (rn_cid_read(e->cid, held[i].data, held[i].datalen, &id) == RN_CID_OURS &&
-        id.slot == c->slot && id.gen == c->gen)
+uint32_t epochs_oldest_held(const struct rn_quic_conn *c) {
+  const struct epochs *t = c->q->epochs;
+  uint32_t oldest = t->current->keys.epoch;
+  for (const struct epoch *e = t->of; e < t->of + RN_QUIC_EPOCHS; e++) {
+    if (e->used && e->keys.epoch >= c->oldest_epoch && e->keys.epoch < oldest &&
+        ids_any_of(c, e->cid))
+      oldest = e->keys.epoch;
+  }
+  return oldest;
+}
+
+static bool is_among(const struct rn_epoch_set *set, uint32_t epoch) {
+  for (uint32_t i = 0; i < set->count; i++) {
+    if (set->of[i] == epoch)
       return true;
   }
   return false;
 }
 
+/* A packed connection has no call to lose. */
+void rn_quic_keys_held(const struct rn_quic *q, struct rn_epoch_set *out) {
+  const struct epochs *t = q->epochs;
+  const uint32_t current = t->current->keys.epoch;
+  *out = (struct rn_epoch_set){ 0 };
+  for (const struct rn_quic_conn *c = q->conns; c < q->conns + q->conn_fresh; c++) {
+    if (c->ng == NULL || current - c->oldest_epoch < HELD_AGE)
+      continue;
+    for (const struct epoch *e = t->of; e < t->of + RN_QUIC_EPOCHS; e++) {
+      if (e->used && e->keys.epoch <= current - HELD_AGE && ids_any_of(c, e->cid))
+        rn_epoch_set_add(out, e->keys.epoch);
+    }
+  }
+}
+
+void rn_quic_keys_keep(struct rn_quic *q, const struct rn_epoch_set *kept) {
+  q->epochs->kept = kept->count <= RN_EPOCH_SET_MAX ? *kept : (struct rn_epoch_set){ 0 };
+}
+
 static void epoch_forget(struct rn_quic *q, struct epoch *e) {
   for (uint32_t i = 0; i < q->conn_fresh; i++) {
     struct rn_quic_conn *c = &q->conns[i];
-    if (!conn_is_alive(c) || c->close_wanted || c->born_epoch > e->keys.epoch)
+    if (!conn_is_alive(c) || c->close_wanted || c->oldest_epoch > e->keys.epoch)
       continue;
-    if (!conn_awake(c) || holds(c, e)) {
+    if (!conn_awake(c) || ids_any_of(c, e->cid)) {
       q->stats.closed_epoch++;
       rn_quic_conn_close(c, 0);
     }
@@ -264,14 +288,16 @@ static void epoch_forget(struct rn_quic *q, struct epoch *e) {
   link_out(q->epochs, e);
 }
 
-/* A free entry, or the entry of the oldest epoch. NULL: the new epoch is even older. */
+/* A free entry, or that of the oldest epoch which is not kept. NULL: the new epoch is even
+ * older. */
 static struct epoch *make_room(struct rn_quic *q, uint32_t number) {
   struct epochs *t = q->epochs;
   struct epoch *oldest = NULL;
   for (struct epoch *e = t->of; e < t->of + RN_QUIC_EPOCHS; e++) {
     if (!e->used)
       return e;
-    if (e != t->current && (oldest == NULL || e->keys.epoch < oldest->keys.epoch))
+    if (e != t->current && !is_among(&t->kept, e->keys.epoch) &&
+        (oldest == NULL || e->keys.epoch < oldest->keys.epoch))
       oldest = e;
   }
   if (oldest->keys.epoch > number)
@@ -308,6 +334,8 @@ int rn_quic_keys_use(struct rn_quic *q, uint32_t epoch, uint32_t oldest) {
     return RN_ERR_NOENT;
   if (epoch < q->epochs->current->keys.epoch || oldest > epoch)
     return RN_ERR_STATE;
+  if (e != q->epochs->current)
+    renew_begin(&q->renewal);
   make_current(q, e);
   q->epochs->oldest = oldest;
   rn_quic_tls_ticket_use(q->tls, epoch, oldest);
