@@ -3,7 +3,7 @@
 
 The Python package: its clients call its services through `rpcnetd --dev`, in a network namespace of
 their own. The cases are the functions of tests/system/python/*_cases.py. The first run downloads
-numpy, gevent and uvloop to build/python-packages. In tools/in-env, any Python from 3.10 on can run this program;
+numpy, pydantic, gevent and uvloop to build/python-packages. In tools/in-env, any Python from 3.10 on can run this program;
 pytest is downloaded too if that Python lacks it.
 
   --long  a million calls for the case memory, in place of 3,000; the case annotations, which runs mypy; and example_of_jobs
@@ -33,6 +33,7 @@ from batch_cases import *  # noqa: E402, F403
 from client_cases import *  # noqa: E402, F403
 from format_cases import *  # noqa: E402, F403
 from habit_cases import *  # noqa: E402, F403
+from model_cases import *  # noqa: E402, F403
 from service_cases import *  # noqa: E402, F403
 from typed_cases import *  # noqa: E402, F403
 

@@ -19,8 +19,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from rpcnet import errors
-from rpcnet.call import Call, log
+from rpcnet.call import Call
 from rpcnet.handlers import _PASSED_ON, Handler, Served, UnusableResult
+from rpcnet.logs import log
 from rpcnet.places import MOST, Places
 from rpcnet.processes import end_child
 
@@ -71,6 +72,9 @@ class Batched(Served):
             raise TypeError(f"{handler.name}: a handler of batches takes a list of requests and returns a list of results, without a stream")
         self.handler, self.batching = handler, batching
         self.name, self.idempotent, self.description = handler.name, handler.idempotent, handler.description
+
+    def settle(self) -> None:
+        self.handler.settle()
 
     def begin(self, host: _Attachment, call: Call, data: bytes) -> None:
         if self.name not in host.gatherers:

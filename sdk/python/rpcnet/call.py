@@ -6,7 +6,6 @@ import asyncio
 import collections
 import contextvars
 import inspect
-import logging
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -15,12 +14,11 @@ from typing import Any, Generic, TypeVar
 
 from rpcnet import _native, errors
 from rpcnet.compat import Self
+from rpcnet.logs import log
 from rpcnet.metadata import Metadata, encoded
 
 T_co = TypeVar("T_co", covariant=True)
 F = TypeVar("F", bound=Callable[[], object])
-
-log = logging.getLogger("rpcnet")
 
 
 @dataclass(frozen=True)

@@ -11,7 +11,7 @@ import weakref
 from collections.abc import AsyncIterable, Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
-from rpcnet import _native, errors, exits, formats, options
+from rpcnet import _native, errors, exits, json_text, options
 from rpcnet.compat import Self, Unpack
 from rpcnet.data import Data, flat, items_of
 from rpcnet.links import HubLink, Link, LoopLink, current_hub, for_driver
@@ -67,7 +67,7 @@ def _results(answer: bytes | Answer) -> dict[str, bytes | errors.Error]:
 
 def _json_result(method: str, data: bytes) -> Any:
     try:
-        return formats.from_json(data)
+        return json_text.from_json(data)
     except ValueError as why:
         raise errors.Internal(f"{method}: the response cannot be decoded: {why}") from None
 
@@ -209,7 +209,7 @@ class Client(_Base):
 
     def call_json(self, method: str, value: Any = None, timeout: float | None = None, **context: Unpack[Context]) -> Any:
         """As `call`, but sends a value as JSON, and reads the result as JSON."""
-        return _json_result(method, self.call(method, formats.to_json(value), timeout, **context))
+        return _json_result(method, self.call(method, json_text.to_json(value), timeout, **context))
 
     def _stream(self, method: str, items: Iterable[Any] | None, given: CallOptions, typed: Method | None = None) -> Stream[Any, Any]:
         link = self._current()
@@ -280,7 +280,7 @@ class AsyncClient(_Base):
 
     async def call_json(self, method: str, value: Any = None, timeout: float | None = None, **context: Unpack[Context]) -> Any:
         """As `call`, but sends a value as JSON, and reads the result as JSON."""
-        return _json_result(method, await self.call(method, formats.to_json(value), timeout, **context))
+        return _json_result(method, await self.call(method, json_text.to_json(value), timeout, **context))
 
     def _stream(self, method: str, items: Iterable[Any] | AsyncIterable[Any] | None, given: CallOptions, typed: Method | None = None) -> AsyncStream[Any, Any]:
         news, link = asyncio.Event(), self._attached(asyncio.get_running_loop())

@@ -11,9 +11,11 @@ from collections.abc import AsyncGenerator, AsyncIterable, Callable, Generator
 from typing import TYPE_CHECKING, Any
 
 from rpcnet import errors
-from rpcnet.call import Call, Items, log
+from rpcnet.call import Call, Items
 from rpcnet.data import flat, items_of, typed_items_of
 from rpcnet.errors import Code
+from rpcnet.formats import Formats, bytes_or_model
+from rpcnet.logs import log
 from rpcnet.processes import end_child
 
 if TYPE_CHECKING:
@@ -66,7 +68,11 @@ def _end_wait(call: Call) -> float:
 
 
 def _raw(result: Any) -> Any:
-    return result if type(result) is bytes else b"" if result is None else flat(result)
+    return result if type(result) is bytes else bytes_or_model(result)
+
+
+def _raw_item(item: Any) -> Any:
+    return flat(item) if item is None else _raw(item)
 
 
 def _fail(call: Call, code: Code, text: str, details: bytes = b"") -> None:
@@ -86,6 +92,9 @@ class Served(abc.ABC):
     pid: int  # the service sets it in each process
     places: Places | None = None  # the service sets them; None: no limit
 
+    def settle(self) -> None:  # noqa: B027
+        """The method is about to be served. Raises TypeError if it cannot be."""
+
     @abc.abstractmethod
     def begin(self, host: _Attachment, call: Call, data: bytes) -> None:
         """Gives a new call to a task or a thread. It runs in the event loop. Only a unary call has data."""
@@ -95,20 +104,26 @@ class Handler(Served):
     """A method and its function."""
 
     def __init__(self, name: str, function: Callable[..., Any], *, takes_stream: bool, gives_stream: bool, idempotent: bool = False,
-                 typed: Method | None = None, description: str | None = None, decode: Callable[[bytes], Any] | None = None,
-                 encode: Callable[[Any], Any] | None = None) -> None:
+                 typed: Method | None = None, description: str | None = None, formats: Formats | None = None) -> None:
         self.name, self.function, self.typed, self.idempotent = name, function, typed, idempotent
         self.description = description
         self.takes_stream, self.gives_stream, self.streaming = takes_stream, gives_stream, takes_stream or gives_stream
         self.is_async = _is(inspect.iscoroutinefunction, function) or _is(inspect.isasyncgenfunction, function)
         self.holds_thread = not self.is_async
         self._count = _arguments(name, function)
-        self._decode = (decode if self._count > 0 else None) if typed is None else typed.decode_request
-        self._encode = (encode or (flat if gives_stream else _raw)) if typed is None else typed.encode_response
+        self._formats = formats
+        self._decode: Callable[[bytes], Any] | None = typed.decode_request if typed is not None else None
+        self._encode: Callable[[Any], Any] = typed.encode_response if typed is not None else _raw_item if gives_stream else _raw
         if idempotent and self.streaming:
             raise ValueError(f"{name}: a method with a stream is never run again, so it cannot be idempotent")
         if is_generator(function) and not gives_stream:
             raise TypeError(f"{name}: this method returns one response, so its handler cannot be a generator")
+
+    def settle(self) -> None:
+        if (formats := self._formats) is not None:
+            if not formats.is_settled:
+                formats.settle()
+            self._decode, self._encode = formats.decode if self._count > 0 else None, formats.encode or self._encode
 
     def decode(self, data: bytes) -> Any:
         if self._decode is None:

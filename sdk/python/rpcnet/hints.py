@@ -1,13 +1,14 @@
-"""Reads from a handler's annotation which classes its requests may have. An unreadable annotation allows any class."""
+"""Reads a handler's annotations: which classes its requests may have, and which models they name. An unreadable annotation allows any class."""
 
 from __future__ import annotations
 
 import collections
+import dataclasses
 import functools
 import inspect
 import types
 import typing
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from rpcnet.call import Items
@@ -16,19 +17,30 @@ from rpcnet.call import Items
 _USUAL_NAMES = {**{name: getattr(typing, name) for name in typing.__all__}, "typing": typing, "Items": Items}
 
 
-def _globals_of(function: Any) -> dict[str, Any]:
+def names_of(function: Any) -> Mapping[str, Any]:
+    """Returns the names that the function's annotations may use. Those of an enclosing function count while that runs."""
     function = inspect.unwrap(function)
     if isinstance(function, functools.partial):
-        return _globals_of(function.func)
-    return getattr(function if inspect.isroutine(function) else inspect.unwrap(type(function).__call__), "__globals__", {})
+        return names_of(function.func)
+    if not inspect.isroutine(function):
+        function = inspect.unwrap(function.__init__ if inspect.isclass(function) else type(function).__call__)
+    frame, code = inspect.currentframe(), getattr(function, "__code__", None)
+    while frame is not None and not (code is not None and any(constant is code for constant in frame.f_code.co_consts)):
+        frame = frame.f_back
+    return collections.ChainMap(frame.f_locals if frame is not None else {}, getattr(function, "__globals__", {}), _USUAL_NAMES)
 
 
-def _alternatives(hint: Any, names: dict[str, Any]) -> Iterator[Any]:
+def _evaluated(hint: Any, names: Mapping[str, Any]) -> Any:
+    while isinstance(hint, str | typing.ForwardRef):
+        hint = eval(getattr(hint, "__forward_arg__", str(hint)), dict(names))
+    return hint
+
+
+def _alternatives(hint: Any, names: Mapping[str, Any]) -> Iterator[Any]:
     """Yields the members of a union, without their quotes, aliases and wrappers."""
+    hint = _evaluated(hint, names)
     origin, arguments = typing.get_origin(hint), typing.get_args(hint)
-    if isinstance(hint, str | typing.ForwardRef):
-        arguments = (eval(getattr(hint, "__forward_arg__", str(hint)), {}, collections.ChainMap(names, _USUAL_NAMES)),)
-    elif isinstance(hint, typing.NewType):
+    if isinstance(hint, typing.NewType):
         arguments = (hint.__supertype__,)
     elif type(hint).__name__ == "TypeAliasType":
         arguments = (hint.__value__,)
@@ -54,14 +66,67 @@ def _admits(hint: Any, cls: type) -> bool:
     return (issubclass(cls, wanted) and (cls, wanted) != (bool, int)) or (cls, wanted) == (int, float)
 
 
-def admitted(function: Callable[..., Any], classes: tuple[type, ...], of_items: bool) -> tuple[type, ...]:
-    """Returns those of the classes that the function's first parameter allows. of_items: that parameter is a collection of requests."""
-    try:
-        names = _globals_of(function)
-        hints = list(_alternatives(next(iter(inspect.signature(function).parameters.values())).annotation, names))
-        if of_items:
-            items = [(*typing.get_args(hint), Any)[0] for hint in hints if hint is not types.NoneType]
-            hints = [hint for item in items for hint in _alternatives(item, names)]
-        return tuple(cls for cls in classes if any(_admits(hint, cls) for hint in hints))
-    except Exception:  # an annotation may be any expression, and a builtin may have no signature
-        return classes
+def is_pydantic(cls: Any) -> bool:
+    return isinstance(cls, type) and hasattr(cls, "__pydantic_fields_set__")
+
+
+def is_model(cls: Any) -> bool:
+    return is_pydantic(cls) or (isinstance(cls, type) and dataclasses.is_dataclass(cls))
+
+
+def _names(hint: Any, names: Mapping[str, Any], test: Callable[[Any], bool], outer: tuple[Any, ...] = ()) -> bool:
+    """A union that also allows a plain dict needs no model. outer: the hints around this one, because an alias may contain itself."""
+    if hint in outer:
+        return False
+    members = list(_alternatives(hint, names))
+    named = [test(typing.get_origin(member) or member)
+             or any(_names(argument, names, test, (*outer, hint)) for argument in typing.get_args(member)) for member in members]
+    return any(named) and not any(_admits(member, dict) for member, is_named in zip(members, named, strict=True) if not is_named)
+
+
+class Hint:
+    """The annotation of one request or result. Its methods raise NameError while it has a name that is not defined."""
+
+    def __init__(self, read: Callable[[], Any], names: Mapping[str, Any], of_items: bool = False) -> None:
+        """of_items: the annotation is that of a collection of them."""
+        self._read, self.names, self._of_items = read, names, of_items
+
+    @classmethod
+    def of_request(cls, function: Callable[..., Any], of_items: bool = False) -> Hint:
+        return cls(lambda: next(iter(inspect.signature(function).parameters.values())).annotation, names_of(function), of_items)
+
+    @classmethod
+    def of_result(cls, function: Callable[..., Any], of_items: bool) -> Hint:
+        return cls(lambda: inspect.signature(function).return_annotation, names_of(function), of_items)
+
+    def _members(self) -> list[Any]:
+        hints = [self._read()]
+        if self._of_items:
+            hints = [(*typing.get_args(hint), Any)[0] for hint in _alternatives(hints[0], self.names) if hint is not types.NoneType]
+        return hints
+
+    def admitted(self, classes: tuple[type, ...], beside_models: bool = False) -> tuple[type, ...]:
+        """Returns those of the classes that it allows. beside_models: without those that an alternative with a model may take."""
+        try:
+            hints = [hint for member in self._members() for hint in _alternatives(member, self.names)]
+            rivals = [hint for hint in hints if beside_models and _names(hint, self.names, is_model)]
+            return tuple(cls for cls in classes if any(_admits(hint, cls) for hint in hints) and not any(_admits(hint, cls) for hint in rivals))
+        except Exception:  # an annotation may be any expression, and a builtin may have no signature
+            return classes
+
+    def with_models(self, test: Callable[[Any], bool] = is_model) -> Any:
+        """Returns the annotation if it names such a class, else None. The exceptions that a batch may return are left out."""
+        try:
+            hint = _evaluated(_union(self._members()), self.names)
+            members = list(_alternatives(hint, self.names))
+            results = [member for member in members if not (inspect.isclass(member) and type(member) is type and issubclass(member, BaseException))]
+            hint = hint if len(results) == len(members) else _union(results)
+            return hint if _names(hint, self.names, test) else None
+        except NameError:
+            raise
+        except Exception:
+            return None
+
+
+def _union(hints: list[Any]) -> Any:
+    return hints[0] if len(hints) == 1 else typing.Union[tuple(hints)]  # noqa: UP007

@@ -15,8 +15,7 @@ from collections.abc import Callable
 from typing import NoReturn
 
 from rpcnet import exits, signals
-
-log = logging.getLogger("rpcnet")
+from rpcnet.logs import log
 
 _WATCHED = {signal.SIGCHLD, signal.SIGINT, signal.SIGTERM}
 RESTART_PAUSE_S = 1.0  # between two starts in one place, so that a crash at the start does not spin

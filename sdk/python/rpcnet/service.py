@@ -16,10 +16,11 @@ from typing import Any, TypeVar, overload
 
 from rpcnet import _native, errors, options, signals
 from rpcnet.batches import Batched, Batching, Gatherer
-from rpcnet.call import Call, log
+from rpcnet.call import Call
 from rpcnet.compat import Self
-from rpcnet.formats import Returns, Takes, decoder, encoder
+from rpcnet.formats import Formats, Returns, Takes
 from rpcnet.handlers import Handler, Served, is_generator
+from rpcnet.logs import log
 from rpcnet.places import MOST, Concurrency, Places, places_of
 from rpcnet.pool import Pool
 from rpcnet.processes import Supervisor, end_with
@@ -223,6 +224,7 @@ class Service:
             raise ValueError(f"the service has the method {handler.name} already")
         handler.places = places or (self._thread_places if handler.holds_thread else None)
         if self._attachment is not None:
+            handler.settle()
             self._announce(self._attachment.app, handler)
         self._handlers[handler.name] = handler
 
@@ -257,8 +259,9 @@ class Service:
                   concurrency: Concurrency = None, batching: Batching | None = None) -> Any:
         def add(function: F) -> F:
             name = target if isinstance(target, str) else function.__name__
-            handler = Handler(name, function, takes_stream=takes_stream, gives_stream=is_generator(function), idempotent=idempotent,
-                              decode=decoder(name, function, takes, takes_stream or batching is not None), encode=encoder(name, takes, returns))
+            gives_stream, is_batch = is_generator(function), batching is not None
+            formats = Formats(name, function, takes, returns, takes_items=takes_stream or is_batch, gives_items=gives_stream or is_batch)
+            handler = Handler(name, function, takes_stream=takes_stream, gives_stream=gives_stream, idempotent=idempotent, formats=formats)
             if batching is None:
                 self._add(handler, places_of(concurrency) or self._places)
             else:
@@ -278,7 +281,8 @@ class Service:
 
         The method has the function's name, unless one is given. If it is idempotent, another process gets the calls of one that dies.
         concurrency is the most calls of the method that one process runs at once, or Places that it shares with other methods.
-        takes and returns are "bytes", "text", "json", or a function that converts. The default is bytes, but a method that takes JSON returns JSON.
+        takes and returns are "bytes", "text", "json", a type of JSON, or a function that converts. The default is bytes, or JSON if the request's
+        annotation names a dataclass or a model of pydantic. A method that takes JSON returns JSON.
         """
         return self._decorate(target, takes, returns, idempotent=idempotent, concurrency=concurrency)
 
@@ -380,6 +384,8 @@ class Service:
         if self._attachment is not None:
             raise RuntimeError("the service runs already")
         await self._run_hooks()
+        for handler in self._handlers.values():
+            handler.settle()
         loop, unhealthy = asyncio.get_running_loop(), await self._unhealthy()
         until_s = loop.time() + (self._wait_s or options.seconds_of_variable("RPCNET_APP_WAIT_MS"))
         events: list[Any] = []

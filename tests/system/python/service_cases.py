@@ -222,13 +222,13 @@ async def starting(scene):
     with script(scene, "no_node", 'rpcnet.Service(socket="/nonexistent").run(3)') as program:
         same((program.wait(), program.log().count("no rpcnet node is running")), (1, 1))
     service = rpcnet.Service()
-    service.method("echo")(lambda data: data)
-    with raises(rpcnet.FailedPrecondition, "refuses the method echo"):
+    service.method("health")(lambda data: data)
+    with raises(rpcnet.FailedPrecondition, "refuses the method health"):
         await service.start()
     with raises(TypeError, "takes the request"):
         service.method("three")(lambda a, b, c: None)
     with raises(ValueError, "already"):
-        service.method("echo")(lambda: None)
+        service.method("health")(lambda: None)
     with rpcnet.Client("localhost:8070") as client, script(scene, "patient", """
             os.environ["RPCNET_DEV"] = "8070"
             service = rpcnet.Service(wait=300)

@@ -16,11 +16,12 @@ from typing import Any
 import grpc
 import grpc.aio
 
-from rpcnet.call import Call, log
+from rpcnet.call import Call
 from rpcnet.errors import Code
 from rpcnet.grpc.context import AsyncContext, AsyncRequests, Context, Requests
 from rpcnet.grpc.json_codec import codec_for
 from rpcnet.handlers import Served
+from rpcnet.logs import log
 from rpcnet.processes import end_child
 
 

@@ -18,12 +18,13 @@ import grpc
 import grpc.aio
 
 from rpcnet import errors
-from rpcnet.call import Call, Items, log
+from rpcnet.call import Call, Items
 from rpcnet.compat import Self
 from rpcnet.errors import Code
 from rpcnet.grpc import metadata
 from rpcnet.grpc.json_codec import Refusal
 from rpcnet.handlers import _fail
+from rpcnet.logs import log
 
 if TYPE_CHECKING:
     from rpcnet.grpc.behaviour import Behaviour

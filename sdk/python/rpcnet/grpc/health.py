@@ -11,10 +11,11 @@ import contextlib
 from collections.abc import Iterable
 from typing import Any
 
-from rpcnet.call import Call, log
+from rpcnet.call import Call
 from rpcnet.grpc.behaviour import Behaviour
 from rpcnet.grpc.context import AsyncContext, Context
 from rpcnet.links import in_thread
+from rpcnet.logs import log
 
 CHECK = "/grpc.health.v1.Health/Check"
 

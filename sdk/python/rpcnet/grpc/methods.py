@@ -17,11 +17,12 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from rpcnet.call import Call, Items, log
+from rpcnet.call import Call, Items
 from rpcnet.errors import Code
 from rpcnet.grpc import health, metadata
 from rpcnet.grpc.behaviour import Behaviour
 from rpcnet.handlers import Served, _fail
+from rpcnet.logs import log
 from rpcnet.places import Places
 
 if TYPE_CHECKING:

@@ -21,10 +21,10 @@ import grpc
 import grpc.aio
 
 from rpcnet import signals
-from rpcnet.call import log
 from rpcnet.compat import Unpack
 from rpcnet.grpc import credentials, methods
 from rpcnet.links import in_thread
+from rpcnet.logs import log
 from rpcnet.options import Path
 from rpcnet.places import Concurrency
 from rpcnet.service import Service, _Attachment
