@@ -10,6 +10,7 @@ port:
 tls:
   cert: /etc/rpcnet/node.crt
   key: /etc/rpcnet/node.key
+  enforce_expiry: true
 
 cluster:
   enabled: false

@@ -170,6 +170,8 @@ def notices():
         check({"ngtcp2", "s2n-bignum", "libbsd", *expected.split()} <= set(works) and works["openssl"].startswith(openssl), f"{name} lists {works}")
         check(all("copyright" in (places[name] / work).read_text(encoding="utf-8").lower() for work in works), f"{name} lacks a notice")
         check(re.search(r"^openssl .*\n.*Apache-2.0", (places[name] / "README").read_text(), re.M), f"{name} names no licence")
+        check(not re.search(r"Licence: .*\bGPL", (places[name] / "README").read_text()) and not works.get("libfyaml", "").startswith("0.8"), f"{name} has the GPL")
+    check(not list(Path("release").rglob("libfyaml.so*")), "Debian's libfyaml is carried")
 
 
 def hardening():
@@ -218,15 +220,14 @@ def private_directory():
     """root runs a node from a directory that the node's users cannot reach, whatever LD_LIBRARY_PATH holds"""
     top = unpack("private/release")
     top.parent.chmod(0o700)
-    (top / "libexec/rpcnet/lib").chmod(0o700)  # as pip leaves it under umask 077
-    check(f"may not read the libraries in {top}" in said("rpcnetd", "--dev"), "the node does not name the unreadable directory")
-    run("chmod", "-R", "a+rX", top / "libexec/rpcnet/lib")
+    run("chmod", "-R", "go=", top)  # as an installer may leave it under umask 077
     write("other/libssl.so.3", "no library")
     node = start_node("env", f"LD_LIBRARY_PATH={Path.cwd()}/other", "rpcnetd", "--dev")
     run("rpcnetctl", "upgrade")
     awaits("olleh", "curl", "-sS", "--json", "hello", "localhost:8080/reverse")
     for name in "rpcnet-control", "rpcnet-dataplane", "rpcnet-gateway":
         runs_from(top, child(node, name))
+    check((top / "libexec/rpcnet").stat().st_mode & 0o077 == 0, "the installation is open to other users now")
 
 
 def start_collector(posts):
@@ -358,6 +359,17 @@ def readme():
     run(*enter, "rpcnet-gen", "--version")
 
 
+def pip_as_root():
+    """the node of a wheel runs after root has installed it under umask 077"""
+    os.umask(0o077)
+    run(OLD / "bin/python3", "-m", "venv", "venv")
+    run("venv/bin/pip", "install", "--no-index", "--find-links=dist", "rpcnet[node]")
+    write("service.py", re.search(r"```python\n(.*?)```", read(ROOT / "README.md"), re.S)[1])
+    start_node("venv/bin/rpcnetd", "--dev")
+    start("venv/bin/python3", "service.py")
+    awaits("Hello, Ada!", "curl", "-sS", "--json", '{"name": "Ada"}', "localhost:8080/greet")
+
+
 def pip_places():
     """the programs also run after pip install --user and --target, and with uv's links, and pip removes them again"""
     pip = OLD / "bin/python3", "-m", "pip"
@@ -407,7 +419,7 @@ def main():
             write("log", "")
             del sys.argv[1:]  # from the command that repeats a failure
             return not report(name, globals()[name], more=f": {globals()[name].__doc__}", logs=lambda: read("log").splitlines()[-20:])
-    known = symbols, notices, hardening, af_packet, private_directory, ca_files, host_openssl, sdk, instructions, readme, pip_places
+    known = symbols, notices, hardening, af_packet, private_directory, ca_files, host_openssl, sdk, instructions, readme, pip_as_root, pip_places
     patterns = sys.argv[1:] or wanted()
     os.environ.pop("RPCNET_CASES", None)
     if not all(any(matches(case.__name__, [pattern]) for case in known) for pattern in patterns):

@@ -38,7 +38,7 @@ first_call() {
 
 # The commands of docs/reference/building.md, without optimisation. Only the installed files reach the machine.
 install_clone() (
-  git clone --quiet "file://$PWD" "$work/clone" && cd "$work/clone" && tools/ngtcp2 && tools/s2n-bignum &&
+  git clone --quiet "file://$PWD" "$work/clone" && cd "$work/clone" && tools/ngtcp2 && tools/s2n-bignum && tools/libfyaml &&
     tools/in-env --build sh -ec 'meson setup build/node --prefix=/usr --buildtype=plain
       ninja -C build/node installed
       meson install -C build/node --no-rebuild --destdir "$PWD/build/root"' </dev/null &&

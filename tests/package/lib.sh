@@ -60,6 +60,12 @@ prepare() {
   must 'a bare machine is made' make_image '/dist/*.deb' curl gcc libc6-dev pkgconf
 }
 
+# make_archive: sets archives to a directory with the archive. tools/test makes one for all programs.
+make_archive() {
+  archives=build/units/archive
+  [[ ${RPCNET_NEEDS:-} == *archive* ]] || tools/bundle --quick --lean "$archives"
+}
+
 # on MACHINE COMMAND: runs a line of the shell there.
 on() { docker exec "$us-$1" bash -c "$2"; }
 address() { docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' "$us-$1"; }

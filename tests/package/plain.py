@@ -23,7 +23,7 @@ USER = f"{os.getuid() or 4321}:{os.getgid() or 4321}"
 def passes():
     """meson test passes for a user without root"""
     image = run("bash", "-euc", 'source tools/lib/env.sh; tag=$(rn_env_image build); rn_make_env build "$tag" >&2; echo "$tag"').split()[-1]
-    run("bash", "-euc", 'tools/ngtcp2; tools/s2n-bignum; rm -rf "$0"; mkdir -p "$0"; git ls-files -z --cached --others --exclude-standard | xargs -0 cp -P --parents -t "$0"; '
+    run("bash", "-euc", 'tools/ngtcp2; tools/s2n-bignum; tools/libfyaml; rm -rf "$0"; mkdir -p "$0"; git ls-files -z --cached --others --exclude-standard | xargs -0 cp -P --parents -t "$0"; '
         'cp -a subprojects "$0"; chown -R "$1" "$0"', OUT, USER)
     run("docker", "run", "--rm", "--init", "--network=none", f"--user={USER}", f"--volume={OUT}:/tree", "--workdir=/tree", image,
         "env", "-i", "PATH=/usr/bin", "HOME=/tmp", "sh", "-c", "{ meson setup build && meson test -C build; } >log 2>&1 || { tail -n 40 log; exit 1; }")

@@ -93,7 +93,7 @@ def released_packages():
     if not packages(top / "dist"):
         top.mkdir(exist_ok=True)
         run("bash", "-eo", "pipefail", "-c", 'git archive "$0" | tar -xC "$1"', RELEASE, top)
-        run("cp", "-a", "subprojects/ngtcp2", "subprojects/s2n-bignum", top / "subprojects")
+        run("cp", "-a", "subprojects/ngtcp2", "subprojects/s2n-bignum", "subprojects/libfyaml", top / "subprojects")
         run("env", "-u", "RPCNET_BUILD", top / "tools/package", "--quick", stdin=subprocess.DEVNULL)
     return top / "dist"
 

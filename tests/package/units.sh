@@ -39,10 +39,10 @@ manual() {
 
 install_archive() {
   local image
-  must 'the archive is made' tools/bundle --quick --lean "$dist"
+  must 'the archive is made' make_archive
   must 'a bare Debian 12 is made' tests/package/debian12
   image=$(tests/package/debian12) && docker tag "$image" "$us" && docker network create --internal "$us" >/dev/null
-  must 'it boots' boot node -v "$PWD/$dist:/dist:ro" -v "$PWD/tests/package/init:/init:ro" --entrypoint /init
+  must 'it boots' boot node -v "$PWD/$archives:/dist:ro" -v "$PWD/tests/package/init:/init:ro" --entrypoint /init
   same 'it has systemd 252' "$(on node 'systemctl --version | cut -d " " -f 2 | head -n 1')" 252
   must "the manual's commands start a node" manual operations/install.md 'From the archive'
 }

@@ -25,7 +25,7 @@ def edit(source: Path, path: Path, changes: dict[str, str]) -> None:
 def add_programs(build: Build, prefix: Path, top: Path) -> list[Path]:
     """Adds the programs, and all libraries that they load. Returns the files that it took from this system."""
     ours = {elf.COMPAT: build.compat_library(), **{path.name: path for path in (prefix / build.options["libdir"]).glob("*.so.*")}}
-    taken = [Path("/usr/bin/openssl")]  # for rpcnet-certs
+    taken = [Path("/usr/bin/openssl")]  # for rpcnet-certs and rpcnet-cluster
     sources = {top / path.relative_to(prefix): path for path in (*prefix.glob("bin/*"), *prefix.glob("libexec/rpcnet/*")) if elf.is_elf(path)}
     sources[top / "libexec/rpcnet/openssl"] = taken[0]
     while sources:
@@ -36,7 +36,8 @@ def add_programs(build: Build, prefix: Path, top: Path) -> list[Path]:
             if library not in sources and not library.exists():
                 sources[library] = ours.get(name) or elf.of_system(name)
                 taken += [] if name in ours else [sources[library]]
-    shutil.copy(prefix / "bin/rpcnet-certs", top / "bin")
+    for script in "bin/rpcnet-certs", "bin/rpcnet-cluster", "libexec/rpcnet/cluster-install":
+        shutil.copy(prefix / script, top / script)
     return taken
 
 
