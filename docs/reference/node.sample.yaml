@@ -29,6 +29,10 @@ node:
   # node declares, or on a director one of its cluster, from 30s to 1h. Allowed: a duration from
   # 100ms to 1h, auto, or none.
   # drain_timeout: auto
+  # The data plane is restarted when an lcore has made no progress for this long, and so is
+  # rpcnet-control. A pause of the whole node does not count. Set none for a debugger. Allowed: a
+  # duration from 3s to 1h, or none.
+  # hang_timeout: 30s
   # Filter the system calls of the node's processes with seccomp, and forbid them to make memory
   # executable. Allowed: true or false.
   # sandbox: true
@@ -197,6 +201,10 @@ tls:
   # Refuse clients without a certificate. If tls.ca is set, a client certificate that fails
   # verification is always refused. Allowed: true or false.
   # require_client_cert: false
+  # Check the expiry of certificates on open connections too. An expired client gets no new call,
+  # and its running calls end after node.drain_timeout. An expired worker gets no new call from a
+  # director. Allowed: true or false.
+  # enforce_expiry: false
   # Cipher suites in order of preference. Empty: all, AES-128-GCM first. Allowed: a list of at most
   # 3, each one of TLS13_AES_128_GCM_SHA256, TLS13_AES_256_GCM_SHA384,
   # TLS13_CHACHA20_POLY1305_SHA256.
@@ -287,9 +295,9 @@ rpc:
   # call that stays below it for some seconds is ended. auto: 16 KiB a second, and only for a
   # request that no handler has yet (tune.md). Allowed: a rate from 1KiB/s to 1GiB/s, auto, or none.
   # min_rate: auto
-  # Serve the example methods, such as echo, sleep and Inference.generate (protocol.md). Turn them
-  # off on a node with services, which may then use these names. The methods health, ready and
-  # rpcnet.* stay. Allowed: true or false.
+  # Serve the example methods, such as echo, sleep and Inference.generate (protocol.md). A service
+  # may use these names in any case. The methods health, ready and rpcnet.* stay. Allowed: true or
+  # false.
   # examples: true
   # Certificates of the directors that may say who their caller is. Needs tls.ca. The caller of any
   # other call is the peer itself, whatever it says. Allowed: a list of at most 16,

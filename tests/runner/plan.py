@@ -24,7 +24,7 @@ def set_up(name: str, pace: Pace, script: str, *needs: str) -> Job:
 
 
 SET_UP = [
-    set_up("ngtcp2", Pace.FIRST, "tools/ngtcp2; tools/s2n-bignum"),
+    set_up("ngtcp2", Pace.FIRST, "tools/ngtcp2; tools/s2n-bignum; tools/libfyaml"),
     set_up("build/release", Pace.FIRST, "rn_build release suites", "ngtcp2"),
     set_up("build/clang for quick", Pace.FIRST, "rn_build clang meson-test-prereq installed tests/system/dev_sessions", "ngtcp2"),
     set_up("build/clang", Pace.FIRST, "rn_build clang sdk/python/_native.abi3.so", "ngtcp2"),  # Python's module
@@ -34,6 +34,7 @@ SET_UP = [
     # Without Docker there is no image, and the programs that need it skip.
     set_up("runtime", Pace.FIRST, "! docker info >/dev/null 2>&1 || rn_system runtime >/dev/null"),
     set_up("image", Pace.FIRST, f"! docker info >/dev/null 2>&1 || RPCNET_BUILD=build/release tools/image {IMAGE}", "build/release", "runtime"),
+    set_up("archive", Pace.FIRST, "! docker info >/dev/null 2>&1 || RPCNET_BUILD=build/release tools/bundle --lean build/units/archive", "build/release"),
     set_up("crate sources", Pace.FIRST, "tests/interop/run --fetch || true"),  # the build tries again, and reports
     set_up("crate", Pace.COMPUTES, "tests/interop/run --build", "crate sources"),
     set_up("sanitized programs", Pace.COMPUTES, "rn_build debug programs tools/rpcnet-gen/rpcnet-gen", "ngtcp2"),
@@ -101,6 +102,7 @@ SYSTEM = [
            "app_messages app_memory", 60, pace=Pace.QUIET),
     system("abuse.py --only light", 120, timed=True),
     system("abuse.py --driver udp replayed unknown_frame", 5, timed=True),
+    system("aging.py", 80, "build/clang"),
     system("apps.sh", 50),
     system("attach.py", 20, "build/clang"),
     system("attach.py --sanitized", 45, "sanitized programs", "build/clang", build="debug"),
@@ -119,6 +121,7 @@ SYSTEM = [
     system("client_routine.py", 10),
     system("cluster.py --jobs 2", 110, lanes=2, timed=True),
     system("cluster_client.py", 30),
+    system("cluster_folders.py", 10),
     system("cluster_queue.py", 10, "build/clang"),
     system("consumers.py", 10),
     system("director_faults.py --jobs 3", 15, "build/clang"),
@@ -129,15 +132,16 @@ SYSTEM = [
     system("documented.py", 100, "image", "build/clang", "imitated card", holds=TOPOLOGIES),
     system("dpdk.sh", 10),
     system("filters.py", 10),
+    system("first_services.py", 25, "build/clang"),
     system("grpc_servicers.py", 20, "build/clang"),
     system("gateway.py", 20, "build/clang"),
     system("gateway_calls.py", 60, "build/clang"),
     system("gateway_limits.py", 30, "build/clang"),
-    system("guard.sh", 55, pace=Pace.COMPUTES),
     system("hardened.py", 40, pace=Pace.COMPUTES),
     system("healthy_calls.py --seed 18", 12, "build/clang"),
     system("isolation.py --jobs 2", 25, "build/clang"),
     system("history.py", 35, "build/clang"),
+    system("history.py --days 3", 35, "build/clang"),
     system("inspect.sh", 25),
     system("jobs.py", 20, "build/clang"),
     system("kills.sh", 40),
@@ -161,6 +165,7 @@ SYSTEM = [
     system("port_test.py --jobs 2", 15),
     system("port_test_faults.py --jobs 3", 25, "imitated card"),
     system("processes.sh", 40),
+    system("python_examples.py", 10, "build/clang"),
     system("python_package.py", 30, "build/clang"),
     system("random_routes.py", 10),
     system("released.py", 15, "build/clang"),
@@ -190,9 +195,7 @@ SYSTEM = [
     system("pinning.py", 4),
     system("worker_lcores.py", 12),
     system("xdp.sh", 15, pace=Pace.QUIET),
-    program("system", "tests/package/units.sh archive", 90),
-    program("system", "tests/package/units.sh package", 90),
-    program("system", "tests/guest/one_card.sh", 90),
+    program("system", "tests/package/units.sh archive", 60, "archive"),
 ]
 
 INTEROP = [
@@ -210,12 +213,14 @@ INTEROP = [
     interop("tests/system/jobs.py --rust", 10, "build/clang"),
     interop("tests/system/behaviours.py --services rust", 15, "build/clang"),
     interop("tests/system/behaviours.py --services rust --callers grpcio", 15, "build/clang"),
-    interop("tests/system/documented.py interop", 30, "image", holds=TOPOLOGIES),
 ]
 
 # These run one at a time, in this order.
 LONG_PROGRAMS = [
-    *(f"tests/guest/{name}.sh" for name in ("nic", "xstats", "bond", "no_iommu", "numa", "shared", "interfaces", "container", "line_rate")),
+    "tests/system/guard.sh",
+    "tests/package/production.sh",
+    "tests/package/units.sh package",
+    *(f"tests/guest/{name}.sh" for name in ("one_card", "nic", "xstats", "bond", "no_iommu", "numa", "shared", "interfaces", "container", "line_rate")),
     *(f"tests/arm64/{name}.sh" for name in ("units", "client", "node")),
     "tests/package/dev.sh",
     "tests/package/install.sh",
@@ -250,6 +255,9 @@ LONG_PROGRAMS = [
     "tests/system/attach_go.py",
     "tests/system/history.py --seed 100 --seeds 20 --kinds all",
     "tests/system/history.py --minutes 30 --kinds all",
+    "tests/system/history.py --days 365",
+    "tests/system/aging.py --long",
+    "tests/system/dev.py --long gateway_at_rest",
     "tests/kubernetes/run",
     *(f"tests/kubernetes/real.py {name}" for name in ("base", "service", "drains")),
     "tests/monitoring/page.py",
@@ -303,6 +311,8 @@ LONG_PROGRAMS = [
 LONG = [
     replace(meson("long", "sim", "clang", Pace.QUIET, 0), name="all seeds of sim in build/clang"),
     meson("long", "long", "clang", Pace.QUIET, 0),
+    meson("long", "long", "debug", Pace.QUIET, 0, "sim_long_links sim_outages"),
+    program("long", "tests/system/documented.py interop", 0, "crate", "image", pace=Pace.QUIET),
     *(program("long", f"tests/system/{name}.py --sanitized", 0, "sanitized programs", "build/clang", build="debug", pace=Pace.QUIET)
       for name in ("gateway", "gateway_calls", "gateway_limits")),
     *(replace(program("long", line, 0, "benchmarks", "build/clang", "imitated card", "crate", pace=Pace.QUIET, limit_s=LONG_LIMIT_S), name=f"{line}, alone")

@@ -250,6 +250,7 @@ tools/topology down cluster
 
 def with_docker(mark):
     os.environ.setdefault("RPCNET_BUILD", "build/release")
+    os.environ["RPCNET_CRATE_BUILD"] = "build/interop-target"  # or bench/compare would take ten minutes to build it again
     with tempfile.TemporaryDirectory() as reader:
         os.environ["READER"] = reader
         try:

@@ -111,7 +111,8 @@ THIRD = {
 # harder, so this list only shrinks.
 OF_NGTCP2 = {f"lib/quic/{name}" for name in (
     "backlog.c", "conn.c", "liveness.c", "mtu.c", "order.h", "rx.c", "tx.c", "window.c",
-    "quirks/ack.c", "quirks/brief.c", "quirks/frame.h", "quirks/pack.c", "quirks/prefetch.c", "quirks/steady.h", "quirks/steady_tx.c",
+    "quirks/ack.c", "quirks/brief.c", "quirks/frame.h", "quirks/ids.c", "quirks/pack.c", "quirks/prefetch.c",
+    "quirks/steady.h", "quirks/steady_tx.c",
 )}
 # A file can also get those headers through another one. Every private field is reached from an
 # ngtcp2_conn, or from a stream that was looked up in it.

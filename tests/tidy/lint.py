@@ -23,6 +23,7 @@ import subprocess
 import sys
 import tempfile
 import tomllib
+from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -166,12 +167,15 @@ def check_mypy(tree, o):
     inputs = [path for path in tree.paths if old_files.language(tree, path) == "python"]
     passed, found = Passed(tree, o.cache / "lint/mypy-passed", tool("mypy", "--version").stdout, inspect.getsource(check_mypy), inputs), []
     record = passed.record(inputs)
-    # One at a time: scripts of different folders may have the same name.
+    # A folder at a time: scripts of different folders may have the same name.
+    folders = defaultdict(list)
     for path in (path for path in new_files(tree, "python") if not path.startswith("tests/") and not passed.holds(path)):
+        folders[os.path.dirname(path)].append(path)
+    for paths in folders.values():
         got = tool("mypy", "--disallow-untyped-defs", "--follow-imports=silent", "--ignore-missing-imports", "--scripts-are-modules",
-                   "--config-file=", f"--cache-dir={o.cache}/lint/mypy", path, cwd=tree.root, good=None)
+                   "--config-file=", f"--cache-dir={o.cache}/lint/mypy", *paths, cwd=tree.root, good=None)
         found += findings(got, tree.root, tree)
-        if got.returncode == 0:
+        for path in paths if got.returncode == 0 else ():
             passed.keep(path, record)
     return found
 

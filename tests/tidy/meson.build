@@ -8,6 +8,7 @@ foreach check : ['includes', 'programs', 'features', 'folders',
 endforeach
 test('tidy_itself', python, args: files('test_tidy.py'), suite: 'tidy')
 test('ngtcp2_diffs', python, args: files('test_diffs.py'), suite: 'tidy', timeout: 120)
+test('licences', python, args: files('test_licences.py'), suite: 'tidy')
 test('runner', python, args: files('test_runner.py'), suite: 'tidy')
 some_cases = executable('some_cases', '../unit/util/test_bucket.c', dependencies: [unit_dep, util_dep])
 test('runner_names', python, args: [files('test_names.py'), meson.project_build_root(), some_cases], suite: 'tidy')

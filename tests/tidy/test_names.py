@@ -48,7 +48,7 @@ class Names(unittest.TestCase):
         for name in "service", "service.sh", "system/service", "tests/system/service.sh":
             (job,), builds = chosen(name)
             self.assertEqual((job.command, job.env["RPCNET_BUILD"], builds), (("tests/system/service.sh",), "build/clang", ["rn_build clang suites"]))
-        self.assertEqual(chosen("guard")[1], ["rn_build release suites"])
+        self.assertEqual(chosen("hardened")[1], ["rn_build release suites"])
         self.assertEqual(chosen("--build debug service")[1], ["rn_build debug suites"])
 
     def test_the_system_program_wins_a_shared_name(self):

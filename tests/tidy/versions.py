@@ -22,6 +22,10 @@ VERSIONS = {
         ("subprojects/packagefiles/ngtcp2/meson.build", rf"version: '{NUMBER}'"),
         ("SECURITY.md", rf"^\| ngtcp2 \| {NUMBER}"),
     ],
+    "libfyaml": [
+        ("tools/libfyaml", rf"^version={NUMBER}"),
+        ("SECURITY.md", rf"^\| libfyaml \| {NUMBER}"),
+    ],
     "AWS-LC": [
         ("tools/s2n-bignum", rf"^version={NUMBER}"),
         ("SECURITY.md", rf"^\| s2n-bignum \| that of AWS-LC {NUMBER}"),
