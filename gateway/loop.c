@@ -21,6 +21,8 @@
 #define ORDERS      64u          /* of one turn. Each needs a slot before its victim is freed */
 #define SMALL_BYTES (256u << 10) /* a connection with no more than this may use the reserve */
 #define SMALL_CALLS 8u
+#define PEAK_BYTES  (128u << 10) /* above what is in use, for memory to go back to the kernel */
+#define PEAK_NS     (3 * RN_NS_PER_S) /* without such a peak */
 
 /* ---- shares ---- */
 
@@ -161,14 +163,30 @@ static int wait_ms(struct rn_gw_loop *l) {
   return next_ns - now_ns > 3600 * RN_NS_PER_S ? -1 : (int)((next_ns - now_ns) / RN_NS_PER_MS) + 1;
 }
 
-/* Or else the small buffers of one burst would add to the large ones of the next. */
+/* malloc_trim leaves the top of a thread's heap. That shrinks only when a large block is freed. */
+static void give_back(void) {
+  mallopt(M_TRIM_THRESHOLD, 0);
+  void *volatile block = malloc(PEAK_BYTES);
+  free(block);
+  mallopt(M_TRIM_THRESHOLD, RN_GW_TRIMMED_FROM);
+  (void)malloc_trim(0);
+}
+
+static void on_peak_over(struct rn_timer *t) { (void)t; /* trim follows in this turn */ }
+
+/* After a large peak at once, or the small buffers of one burst would add to the large ones of the
+ * next. After a small one only when it does not come again. */
 static void trim(struct rn_gw_loop *l) {
-  const uint64_t used = l->memory->used;
-  const bool has_shrunk = used + l->budget.total_bytes / 4 < l->most_bytes;
-  if (has_shrunk)
-    (void)malloc_trim(0);
-  if (has_shrunk || used > l->most_bytes)
+  const uint64_t used = l->memory->used, now_ns = rn_gw_now(l);
+  if (used + PEAK_BYTES >= l->most_bytes) {
+    l->peak_ns = now_ns;
+    l->most_bytes = used > l->most_bytes ? used : l->most_bytes;
+  } else if (used + l->budget.total_bytes / 4 < l->most_bytes || now_ns >= l->peak_ns + PEAK_NS) {
+    give_back();
     l->most_bytes = used;
+  } else if (!rn_timer_is_set(&l->peak_timer)) {
+    rn_wheel_set(&l->wheel, &l->peak_timer, l->peak_ns + PEAK_NS);
+  }
 }
 
 /* The option --tick: the clients' requests gather in the kernel, and answers go out at once. So a
@@ -280,6 +298,7 @@ struct rn_gw_loop *rn_gw_loop_new(const struct rn_gw_options *o, struct rn_gw_me
   l->ended = ended;
   l->order_watch.on_event = on_orders;
   rn_wheel_init(&l->wheel, rn_sys_now_ns());
+  rn_timer_init(&l->peak_timer, on_peak_over);
   struct rn_list *const lists[] = { &l->conns,    &l->dirty,     &l->doomed,
                                     &l->runnable, &l->upstreams, &l->uploads.held };
   for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)

@@ -31,6 +31,9 @@
 struct rn_gw_conn;
 struct rn_gw_upstream;
 
+#define RN_GW_MAPPED_FROM  (1 << 20) /* larger buffers go back to the kernel when they are freed */
+#define RN_GW_TRIMMED_FROM (8 << 20) /* so does the free top of a heap */
+
 /* What epoll reports on. */
 struct rn_gw_watch {
   void (*on_event)(struct rn_gw_watch *w, uint32_t events);
@@ -69,6 +72,8 @@ struct rn_gw_loop {
 
   struct rn_share *memory, *calls; /* a holder is the slot of a connection */
   uint64_t most_bytes;             /* in use since free memory last went back to the kernel */
+  uint64_t peak_ns;                /* when nearly that much was last in use */
+  struct rn_timer peak_timer;
   struct rn_gw_conn **slots;
   uint32_t *free_slots, free_count;
   uint32_t open_count; /* of connections that are not doomed */

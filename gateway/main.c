@@ -31,7 +31,6 @@
 #define STAY_MS       20                 /* between two looks at the loops that stay */
 #define LOOK_MS       1000               /* between two looks at the files */
 #define RETRY_NS      (60 * RN_NS_PER_S) /* a certificate may not be valid yet */
-#define MAPPED_FROM   (1 << 20) /* larger buffers go back to the kernel when they are freed */
 
 struct gateway {
   struct rn_gw_options options;
@@ -335,8 +334,8 @@ int main(int argc, char **argv) {
   rn_log_init("rpcnet-gateway", g.options.log_level);
   rn_sys_stderr_own_terminal();
   rn_sys_name_process("rpcnet-gateway");
-  mallopt(M_MMAP_THRESHOLD, MAPPED_FROM);
-  mallopt(M_TRIM_THRESHOLD, 8 * MAPPED_FROM);
+  mallopt(M_MMAP_THRESHOLD, RN_GW_MAPPED_FROM);
+  mallopt(M_TRIM_THRESHOLD, RN_GW_TRIMMED_FROM);
   bool good = start(&g);
   if (good) {
     serve(&g);

@@ -213,6 +213,19 @@ def large_answers_all_arrive(scene):
 
 
 @case
+def the_memory_of_a_small_peak_returns(scene):
+    with scene.own("--threads", "1") as gateway, channel(gateway) as ch:
+        def call(count, size):
+            calls = [ch.unary_unary("/echo").future(bytes(size), timeout=PATIENCE_S) for _ in range(count)]
+            same([len(one.result()) for one in calls], [size] * count)
+
+        call(24, 1000)
+        before = resident_bytes(gateway)
+        call(24, 300_000)
+        until(lambda: SANITIZED or resident_bytes(gateway) < before + (2 << 20), timely(5), lambda: f"{resident_bytes(gateway) - before} bytes are left")
+
+
+@case
 def large_messages_of_open_streams_are_held_back(scene):
     with capped(scene, limits=["held"]) as gateway, channel(gateway) as ch:
         calls = [ch.stream_unary("/t.T/Count").future(iter([b"count", bytes(MOST), bytes(1 << 20)]), timeout=PATIENCE_S) for _ in range(16)]
