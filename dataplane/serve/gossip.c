@@ -21,6 +21,8 @@
 #define IDLE_NS    UINT64_C(60000000000)
 #define CONNECT_NS UINT64_C(1000000000)
 #define BACKOFF_NS UINT64_C(100000000)
+/* A seed with a crowd of new clients may need seconds for a handshake. */
+#define CONNECT_DOUBLINGS 2u
 
 struct relay {
   const struct rn_module_env *env;
@@ -112,6 +114,7 @@ static struct rn_pool_config pool_config(const struct rn_config_cluster *c) {
   return (struct rn_pool_config){ .conns_per_peer = 1,
                                   .waiters = CONNS,
                                   .dial_timeout_ns = CONNECT_NS,
+                                  .dial_doublings = CONNECT_DOUBLINGS,
                                   .idle_timeout_ns = IDLE_NS,
                                   .keep_alive_ns = c->ping_interval_ns,
                                   .backoff_first_ns = BACKOFF_NS,

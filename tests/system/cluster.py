@@ -544,7 +544,8 @@ def workers_restart_in_turn(world):
             check(worker.stop() == 0, f"{worker.name} did not end by itself")
             worker.start()
             until(lambda: worker.total("rpc", "requests") > 0, timely(15),
-                  lambda: f"{worker.name} gets calls again:\n{first.ctl('members')}{first.ctl('workers', 'echo')}{first.log()[-1500:]}")
+                  lambda: f"{worker.name} gets calls again:\n{worker.counters()[0]['gossip']}\n{worker.log()[-800:]}"
+                          f"{worker.ctl('members')}{first.ctl('members')}{first.ctl('workers', 'echo')}")
         each_s = (time.monotonic() - began) / restarts
     steady.terminate()
     seen = json.loads(steady.communicate(timeout=PATIENCE_S)[0].splitlines()[-1])

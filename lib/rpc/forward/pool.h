@@ -43,6 +43,8 @@ struct rn_pool_config {
    * RN_ERR_LIMIT. */
   uint32_t waiters;
   uint64_t dial_timeout_ns; /* > 0 */
+  /* It doubles with each of this many failures in a row, for a peer whose handshakes are slow. */
+  uint32_t dial_doublings;
   uint64_t idle_timeout_ns; /* close after this time without a stream; 0: never */
   uint64_t keep_alive_ns;   /* QUIC PING after this much silence; 0: none */
   /* A pool with many connections lets those without streams wait longer for their PING, so that it

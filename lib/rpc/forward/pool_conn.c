@@ -184,7 +184,9 @@ static int pool_dial(struct rn_pool *p, struct pool_peer *peer, bool is_heir) {
   if (p->stream_ev != NULL)
     rn_quic_conn_own(l->c, p->stream_ev, p->stream_owner);
   rn_quic_conn_keep_alive(l->c, p->cfg.keep_alive_ns);
-  rn_wheel_set(p->wheel, &l->timer, pool_now(p) + p->cfg.dial_timeout_ns);
+  const uint32_t doublings =
+      peer->failures < p->cfg.dial_doublings ? peer->failures : p->cfg.dial_doublings;
+  rn_wheel_set(p->wheel, &l->timer, pool_now(p) + (p->cfg.dial_timeout_ns << doublings));
   peer->link_count++;
   peer->dialling++;
   p->stats.conns++;

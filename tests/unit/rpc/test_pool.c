@@ -136,6 +136,21 @@ static void waiters_are_bounded_and_may_leave(void **state) {
   run_ms(100);
 }
 
+static void later_dials_may_take_longer(void **state) {
+  (void)state;
+  w->params.config.dial_doublings = 2;
+  configure();
+  static const unsigned int seconds[] = { 1, 2, 4, 4 };
+  for (unsigned int i = 0; i < 4; i++) {
+    assert_int_equal(get(i, 7), RN_ERR_AGAIN);
+    run_ms(1000 * seconds[i] - 10);
+    assert_int_equal(stats()->dial_timeouts, i);
+    run_ms(20);
+    assert_int_equal(stats()->dial_timeouts, i + 1);
+    run_ms(100u << i); /* the back-off */
+  }
+}
+
 static void unreachable_peer_times_out_and_backs_off(void **state) {
   (void)state;
   assert_int_equal(get(0, 7), RN_ERR_AGAIN); /* no host has this address */
@@ -522,6 +537,7 @@ int main(void) {
     CASE(a_new_connection_gets_the_number_of_the_lost_one),
     CASE(callers_wait_for_streams_of_the_peer),
     CASE(waiters_are_bounded_and_may_leave),
+    CASE(later_dials_may_take_longer),
     CASE(unreachable_peer_times_out_and_backs_off),
     CASE(a_connection_that_lasts_ends_a_series_of_failures),
     CASE(lost_connection_is_gone_at_once),
