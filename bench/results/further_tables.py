@@ -2,7 +2,7 @@
 from dataclasses import dataclass
 from typing import Any
 
-from figures import count, medians, time_of
+from figures import Round, count, medians, time_of
 from guide_codecs import GUIDE_CODECS
 from stored import BUSY_NS, CRATE, HERE, P50, P99, PER_CPU, TAIL, WALL_RATE, Cases, Quantity, Table, octets, read, seconds
 
@@ -23,19 +23,19 @@ class OwnPart:
     def command(self) -> str:
         return f"bench/run --only {self.name}"
 
-    def rounds(self) -> dict[str, dict[str, list[dict[str, float]]]]:
-        """By case, and by who was measured. Older files have no level for the part, and lack the guide's figures."""
+    def rounds(self) -> Cases:
+        """Older files have no level for the part, and lack the guide's figures."""
         found = read(self.file)["rounds_of"]
         cases = found.get(self.name, found)
         if self.name == "serialization":
             return {codec: {"guide": [GUIDE_CODECS[codec]] * len(ways["ours"]), **ways} for codec, ways in cases.items()}
         return {case: cases[case] for case in (sorted(cases, key=int) if all(map(str.isdigit, cases)) else cases)}
 
-    def cases(self) -> Cases:
+    def medians(self) -> dict[str, Any]:
         return {case: {who: medians(rounds) for who, rounds in ways.items()} for case, ways in self.rounds().items()}
 
     def table(self) -> Table:
-        return Table(self.title, self.command, self.method, self.case_title, self.cases(), self.ours, self.peers, self.quantities)
+        return Table(self.title, self.command, self.method, self.case_title, self.rounds(), self.ours, self.peers, self.quantities)
 
 
 OF_ALL_CPU = Quantity("rps_per_cpu", "per CPU second", count, True)
@@ -73,13 +73,8 @@ OWN_PARTS = (
 )
 
 
-def exact(**values: float) -> dict[str, Any]:
-    """Figures that have no spread."""
-    return dict(medians([values]))
-
-
 def port_tables() -> list[Table]:
-    drivers = read("ports.json")["medians"]
+    drivers = read("ports.json")["rounds_of"]
     calls = {load: {driver: loads[load] for driver, loads in drivers.items()} for load in ("calls, 1 at a time", "calls, 64 at a time", "idle")}
     rate = Quantity("per_s", "per second", count, True)
     return [
@@ -92,17 +87,17 @@ def port_tables() -> list[Table]:
 def strategies(name: str) -> Cases:
     farm: Cases = {}
     for row in read(name):
-        farm.setdefault(row["strategy"], {})[str(row["load_percent"])] = exact(p99_us=1e3 * row["p99_ms"])
+        farm.setdefault(row["strategy"], {})[str(row["load_percent"])] = [{"p99_us": 1e3 * row["p99_ms"]}]
     return farm
 
 
-def large_cluster_figures(row: dict[str, Any]) -> dict[str, Any]:
+def large_cluster_figures(row: dict[str, Any]) -> Round:
     if row["scenario"] == "crash":
-        return exact(first=row["first_suspect"]["p99"])
+        return {"first": row["first_suspect"]["p99"]}
     if row["scenario"] == "steady":
-        return exact(quiet=row["control_cpu"]["director_percent"])
+        return {"quiet": row["control_cpu"]["director_percent"]}
     if row["scenario"] == "restart":
-        return exact(settled=row["settled"]["max"], busy=row["control_cpu"]["director_percent"])
+        return {"settled": row["settled"]["max"], "busy": row["control_cpu"]["director_percent"]}
     return {}
 
 
@@ -112,13 +107,13 @@ def simulated_tables() -> list[Table]:
     gossip: Cases = {}
     large: Cases = {}
     for row in sorted(read("cluster.jsonl"), key=lambda r: int(r["nodes"])):
-        figures = gossip.setdefault(f"{row['nodes']:,}", {}).setdefault(row["variant"], {})
+        figures = gossip.setdefault(f"{row['nodes']:,}", {}).setdefault(row["variant"], [{}])[0]
         if row["scenario"] == "steady":
-            figures.update(exact(sent=row["cost"]["message_bytes_per_s"]))
+            figures["sent"] = row["cost"]["message_bytes_per_s"]
         elif row["scenario"] in ("crash", "slow", "loss10") and not row["everyone"]["missed"]:
-            figures.update(exact(**{row["scenario"]: row["everyone"]["p99"]}))
+            figures[row["scenario"]] = row["everyone"]["p99"]
         if row["variant"] == "ours" and row["nodes"] >= 1000:
-            large.setdefault(f"{row['nodes']:,}", {}).setdefault("ours", {}).update(large_cluster_figures(row))
+            large.setdefault(f"{row['nodes']:,}", {}).setdefault("ours", [{}])[0].update(large_cluster_figures(row))
     return [
         Table("Balancing strategies, simulated", "bench/micro/balance_farm", "One of five workers is five times slower than the others. "
               "The load is a share of the workers' total capacity, for 20 simulated seconds.", "strategy", farm, loads, {}, (P99,)),
@@ -149,12 +144,13 @@ HANG_UP_WAYS = {"forwarded": "with a director", "gateway": "with a gateway too"}
 JOB_PEERS = {"grpcio": "grpcio", "haproxy": "HAProxy", "haproxy-tuned": "HAProxy, tuned"}
 
 
-def job_cases(name: str = "jobs.json") -> Cases:
+def job_cases(name: str = "jobs.json") -> dict[str, Any]:
+    """The medians by load, and then by who was measured."""
     return dict(read(name)["medians"])
 
 
 def by_load(name: str) -> Cases:
-    return {case if case.isalpha() else f"{case}x the capacity": ways for case, ways in read(name)["medians"].items() if case != "0.5"}
+    return {case if case.isalpha() else f"{case}x the capacity": ways for case, ways in read(name)["rounds_of"].items() if case != "0.5"}
 
 
 def attach_table() -> Table:
@@ -178,7 +174,7 @@ def embeddings_table() -> Table:
               "CPU time is that of all of a server's processes. The model's own time varies between rounds, so the time outside it shows the difference best.")
     quantities = (Quantity("cpu_us", "CPU time for a call", lambda us: f"{us / 1000:.2f} ms"),
                   Quantity("outside_us", "of that, outside the model", time_of, compared=False), WALL_RATE, P50)
-    cases = read("embeddings.json")["medians"] if (HERE / "embeddings.json").exists() else {}
+    cases = read("embeddings.json")["rounds_of"] if (HERE / "embeddings.json").exists() else {}
     return Table("Embeddings in batches", "bench/embeddings", method, "load", cases, {"rpcnet": "rpcnet"}, {"mosec": "mosec"}, quantities)
 
 

@@ -61,7 +61,7 @@ def page(run: Run) -> str:
 
 {MADE_BY}
 
-{first_screen(run, tables)}
+{first_screen(run)}
 
 [Method](#method) explains the figures, and [Results](#results) has their spread. [Further benchmarks](benchmarks-further.md) has the libraries, overload, port drivers and simulations. To measure your own nodes, see [tune.md](operations/tune.md#load-tests).
 

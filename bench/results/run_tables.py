@@ -22,7 +22,7 @@ LCORE_ROWS = {("stop and go", "node"): "stop and go, one lcore", ("stop and go",
 def cases_of(run: Run, part: str) -> Cases:
     """A case that is named by a number gets its unit or its commas."""
     show = octets if part in ("payloads", "growth") else "{:,}".format
-    return {show(int(case)) if case.isdigit() else case: ways for case, ways in run["medians"].get(part, {}).items()}
+    return {show(int(case)) if case.isdigit() else case: ways for case, ways in run["rounds_of"].get(part, {}).items()}
 
 
 def table(run: Run, part: str, title: str, method: str, case_title: str, quantities: tuple[Quantity, ...], ours: dict[str, str] = NODE,

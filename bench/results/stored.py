@@ -5,12 +5,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from figures import count, time_of
+from figures import Figure, Round, count, medians, time_of
+from targets import Found
 
 HERE = Path(__file__).resolve().parent
 Run = dict[str, Any]  # the JSON of bench/run
-# By case, then by who was measured, then by figure: its median, lowest and highest value.
-Cases = dict[str, dict[str, dict[str, Any]]]
+Cases = dict[str, dict[str, list[Round]]]  # the rounds by case, and then by who was measured
 
 
 @dataclass(frozen=True)
@@ -33,6 +33,18 @@ class Table:
     peers: dict[str, str]
     quantities: tuple[Quantity, ...]
     across: bool = False  # True: each quantity has a column, and each case and server a row
+
+    def figure(self, case: str, who: str, key: str) -> Figure | None:
+        """None: it was not measured."""
+        rounds = self.cases.get(case, {}).get(who)
+        return Figure(**medians(rounds)[key]) if rounds and key in rounds[0] else None
+
+    def ratio(self, case: str, key: str, one: str, other: str) -> Figure:
+        """One's figure as a multiple of the other's, by the rule of the targets. Both must have been measured."""
+        found = Found({self.title: {case: {who: medians(self.cases[case][who]) for who in (one, other)}}}, {self.title: self.cases})
+        # A round with a zero has no ratio of its own.
+        compare = found.beside if found(self.title, case, other, key).min else found.ratio
+        return compare(self.title, case, key, one, other)
 
 
 def octets(x: float) -> str:

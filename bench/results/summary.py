@@ -1,11 +1,11 @@
 """The default run in few lines: the first screen of docs/benchmarks.md, and the README's figures."""
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from figures import count, markdown, over, spread, time_of
-from layout import link, listed, losses
+from layout import link, listed
 from run_tables import LINK_SHARE, busy_slope
-from stored import CRATE, GBIT_PER_CPU, MEMORY, P50, P99, PEERS, PER_CPU, RATE, Quantity, Run, Table, median, octets
+from stored import CRATE, GBIT_PER_CPU, MEMORY, P50, P99, PEERS, PER_CPU, RATE, Quantity, Run, median, octets
 from targets import BULK, CROWD, KILO, LONE, NATS, PROXIES, THOUSAND, WAYS, WITH_GRPC, claims
 
 OF_ALL_SERVERS = Quantity("servers_us", "calls per CPU second", lambda us: count(1e6 / us))
@@ -117,18 +117,6 @@ def linked_table(run: Run, rows: Sequence[Row]) -> str:
     return str(markdown(TITLES, ([link(row.table, row.what), *cells(run, row)] for row in rows)))
 
 
-def worst_losses(tables: Sequence[Table]) -> Iterator[str]:
-    for table in tables:
-        found = list(losses(table))
-        if found:
-            loss, name, lead = max(((loss, name, lead) for loss in found for name, lead in loss.leads.items()), key=lambda one: one[2].median)
-            what = f"the rate {loss.quantity.name}" if loss.quantity.name.startswith("per ") else loss.quantity.name
-            column = f'; column "{table.ours[loss.ours]}"' if table.ours[loss.ours] != "rpcnet" else ""
-            doubt = "" if lead.min > 1 else " That is within the spread."
-            more = f" The table has {len(found)} losses." if len(found) > 1 else ""
-            yield f"- {link(table.title)}: {name} leads by {lead.median:.2f}x in {what} ({table.case_title}: {loss.case}{column}).{doubt}{more}"
-
-
 def against_guide(run: Run) -> str:
     """A claim is judged by direct calls, as the guide means it. One claim can be measured only with forwarded calls."""
     ours, crate = [], []
@@ -142,9 +130,7 @@ def against_guide(run: Run) -> str:
     return f"Of the {len(ours)} {link(GUIDE, 'figures in the guide of the Rust crate')}, rpcnet with its defaults and its built-in echo {listed(counts)}.{here}"
 
 
-def first_screen(run: Run, tables: Sequence[Table]) -> str:
-    lost = "\n".join(worst_losses(tables))
-    lost = f"**Where rpcnet loses.** Of {link('What falls short', 'all its losses')}, these are the largest in each table:\n\n{lost}" if lost else "No peer leads in this run."
+def first_screen(run: Run) -> str:
     return f"""These are medians of one run of `bench/run`, with commit {run['commit']} on {run['cores']} cores of {run['cpu']}, over virtual links.{parts_apart(run)} {terms(run)}
 
 {linked_table(run, ROWS)}{not_measured(run)}
@@ -152,8 +138,6 @@ def first_screen(run: Run, tables: Sequence[Table]) -> str:
 **The transport alone.** In these rows, one node answers with its built-in echo, while the peers run a handler. An application costs more, so do not expect these figures of a service.
 
 {linked_table(run, BUILT_IN_ROWS)}
-
-{lost}
 
 {against_guide(run)}"""
 

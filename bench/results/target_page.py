@@ -121,14 +121,14 @@ def with_baseline_only(run: Run) -> Run:
     """Leaves out an earlier build of another commit, or one that was built in another way. It would meet targets too easily."""
     if Path(run["earlier"] or "").name.startswith(BASELINE[:7]) and len(set(run.get("profile_guided", {}).values())) <= 1:
         return run
-    return {**run, "medians": {part: {case: {who: figures for who, figures in ways.items() if not who.startswith("earlier")} for case, ways in cases.items()}
-                               for part, cases in run["medians"].items()}}
+    return run | {key: {part: {case: {who: figures for who, figures in ways.items() if not who.startswith("earlier")} for case, ways in cases.items()}
+                        for part, cases in run[key].items()} for key in ("medians", "rounds_of")}
 
 
 def page(run: Run) -> str:
     run = with_baseline_only(run)
     rows = list(targets(run["medians"], run["left_out"], rounds=run["rounds_of"]))
-    further = list(targets({part.name: part.cases() for part in OWN_PARTS}, (), LIBRARY_TARGETS, {part.name: part.rounds() for part in OWN_PARTS}))
+    further = list(targets({part.name: part.medians() for part in OWN_PARTS}, (), LIBRARY_TARGETS, {part.name: part.rounds() for part in OWN_PARTS}))
     missed, further_missed = misses(rows), [*misses(further), *misses_of_other_programs()]
     verdicts = [row["met"] for row in rows]
     counts = [f"{verdicts.count(v)} {v or 'not measured'}" for v in ("met", "missed", "failed", None) if v in verdicts]

@@ -67,7 +67,7 @@ class Summary(unittest.TestCase):
         page = manual.page(run_of({"links": {"2 % loss, lone calls": {"node": [{"p99_us": 90e3}], "grpc": [{"p99_us": 60e3}]}}}))
         screen = page.partition("\n## ")[0]
         self.assertEqual(row(screen, "Lone calls at 2 % loss"), ["90 ms", "gRPC 60 ms", "**1.50x worse**"])
-        self.assertIn("gRPC leads by 1.50x in p99", screen)
+        self.assertEqual(row(page, "Small calls on a lossy link")[-1], "gRPC 1.5x")
 
     def test_the_earlier_build_is_no_peer(self):
         run = run_of({"slow_worker": {"evenly": {"node": [{"p99_us": 900}], "earlier": [{"p99_us": 300}]}}})
