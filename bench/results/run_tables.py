@@ -10,6 +10,7 @@ PATH_CASE = "clients x in flight, payload"
 DIRECTOR_US = Quantity("director_us", "director", time_of)
 STAGES = (DIRECTOR_US, Quantity("worker_us", "worker", time_of), Quantity("application_us", "application", time_of), Quantity("servers_us", "all servers", time_of))
 BUILT_IN = "rpcnet answers with its built-in echo, which is less work than the handlers of the peers do."
+LATE_CLIENT = "gRPC's latency at a fixed rate comes mostly from our client, `bench/peers/grpc_echo.cc`, so do not take it for that of gRPC."
 LINK_SHARE = Quantity("link_pct", "goodput", percent, True)
 CPU_USE = Quantity("cpu_pct", "use of a core", "{:.0f} %".format, compared=False)
 # The title of each row of the part lcores, by its case and who was measured.
@@ -77,7 +78,7 @@ def path_tables(run: Run) -> list[Table]:
 def direct_tables(run: Run) -> list[Table]:
     return [
         table(run, "handlers", "Direct calls to an application", "A handler returns the payload in each server. Ours is an application in C, which shares its node's core, "
-              "and the CPU time of both counts. The 1,000 calls a second are an open load, under which all servers sleep between calls.", "in flight, payload",
+              "and the CPU time of both counts. The 1,000 calls a second are an open load, under which all servers sleep between calls. " + LATE_CLIENT, "in flight, payload",
               (*CLOSED_LOOP, CLIENT_BUSY), peers={**CRATE, "grpc": "gRPC"}),
         table(run, "outstanding", "Calls in flight", f"One connection keeps a fixed number of calls in flight. {BUILT_IN} With one call in flight the node never sleeps, "
               "while the peers do. [Open load](#open-load) has the latency of a node that sleeps too.",
@@ -88,7 +89,7 @@ def direct_tables(run: Run) -> list[Table]:
         table(run, "vhost_user", "Shared memory", "The driver is `vhost_user`, so no packet passes through the kernel. There is one connection.",
               "in flight, payload", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, *BITS, CLIENT_BUSY), peers={}),
         table(run, "load", "Open load", "Four connections offer calls at a fixed rate, and latency counts from the time at which a call was due. "
-              "`peak` is a closed loop with 64 calls in flight on each connection. A peer is not offered more than its own peak, and only rpcnet is offered 172,000.",
+              "`peak` is a closed loop with 64 calls in flight on each connection. A peer is not offered more than its own peak, and only rpcnet is offered 172,000. " + LATE_CLIENT,
               "offered per second", (WALL_RATE, P50, TAIL, CPU_USE), {**NODE, **NODE_TICK}, {**EARLIER, **PEERS}),
         table(run, "clients", "Many clients", "Each client has a connection, a UDP port and one call in flight. One thread plays all clients. Each round "
               "has a new server, and memory is the growth of its resident set for each client, which includes fixed costs. The node has the limits and the longer "
