@@ -1,4 +1,4 @@
-"""The tables of docs/benchmarks-further.md: results that are not of the default run, each with the method that made it."""
+"""The tables of the results that are not of the default run, each with the method that made it."""
 from dataclasses import dataclass
 from typing import Any
 
@@ -168,7 +168,7 @@ def attach_table() -> Table:
 
 
 def embeddings_table() -> Table:
-    method = ("Both servers run the function of [embed.py](../examples/embeddings/embed.py), which is Xenova/all-MiniLM-L6-v2 on one thread, with batches of "
+    method = ("Both servers run the function of [embed.py](../../examples/embeddings/embed.py), which is Xenova/all-MiniLM-L6-v2 on one thread, with batches of "
               "up to 32 calls, a wait of 5 ms, and orjson. Clients send sentences of 6 to 14 words over HTTP/1.1, in a closed loop, and the servers take turns. "
               "rpcnet is `rpcnetd --dev` with its gateway. mosec 0.9.8 has one thread for HTTP, and no log. The case no-model has 64 clients and a constant result.\n\n"
               "CPU time is that of all of a server's processes. The model's own time varies between rounds, so the time outside it shows the difference best.")
@@ -179,7 +179,7 @@ def embeddings_table() -> Table:
 
 
 def job_tables() -> list[Table]:
-    method = ("![Goodput by offered load, with deadlines and with clients that hang up, for rpcnet, grpcio and HAProxy](overload.svg)\n\n"
+    method = ("![Goodput by offered load, with deadlines and with clients that hang up, for rpcnet, grpcio and HAProxy](../../docs/overload.svg)\n\n"
               "Four Python threads sleep for 50 ms in each call, so the capacity is 80 calls a second. Calls come at random times from 16 connections, "
               "in an open loop, with a deadline of 500 ms. All programs share the machine, and use TLS on loopback. "
               "The director and HAProxy have two workers with two threads each. The nodes are `rpcnetd --dev`, without any setting. "

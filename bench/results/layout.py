@@ -12,10 +12,10 @@ COLUMNS_MOST = 5  # quantities side by side
 BETTER, LEVEL, WORSE = "better", "level", "worse"
 
 
-def link(title: str, text: str = "") -> str:
-    """A link to a heading of the same page."""
+def link(title: str, text: str = "", page: str = "") -> str:
+    """A link to a heading. Without `page`, it is on the same page."""
     anchor = re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-")
-    return f"[{text or title}](#{anchor})"
+    return f"[{text or title}]({page}#{anchor})"
 
 
 def listed(words: Sequence[str]) -> str:

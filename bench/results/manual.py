@@ -1,159 +1,242 @@
-"""The manual's two pages of benchmarks: that of the default run of bench/run, and that of all other stored results."""
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
+"""docs/benchmarks.md: what the stored results say about each use. tables.md has all their figures."""
+from figures import markdown
+from layout import MADE_BY, link
+from run_tables import LATE_CLIENT
+from sizing import BUSY_KIB, IDLE_KIB, MIXED_KIB
+from stored import CRATE, MEMORY, Run, further_busy_bytes, octets
+from summary import (AT_SATURATION, ATTACHED, GATEWAY_LARGE, GATEWAY_SMALL, HANDSHAKES, NO_RESULT, PATH_CROWD, PATH_LARGE, PATH_SMALL, PYTHON, STACKS, TUNED, Results, Row,
+                     whole_path)
+from table_page import CLOSED_CASE, GUIDE, guide_rows
+from targets import BULK, CROWD, KILO, LONE, WAYS
 
-import further_tables
-import run_tables
-from figures import count, markdown, spread, was_idle
-from layout import MADE_BY, link, listed, loss_table, section
-from stored import EARLIER, HERE, Run, Table, read
-from summary import GUIDE, first_screen
-from targets import WAYS, claims
-
-
-def machine(run: Run) -> str:
-    return f"{run['cores']} cores of {run['cpu']}, Linux {run['kernel']}"
-
-
-def gaps(run: Run) -> Iterator[str]:
-    """An item for each measurement that is missing, or in which calls failed."""
-    def named(what: str) -> str:
-        return what.replace("published", "Rust crate")
-
-    yield from dict.fromkeys(f"- {'Failed in one round or more' if one.get('failed') else 'Not measured'}: {named(one['what'])} ({one['why']})." for one in run["left_out"])
-    for part, cases in run["medians"].items():
-        for case, ways in cases.items():
-            for who, figures in ways.items():
-                if failed := figures.get("errors", {}).get("max"):
-                    yield f"- In {part}, {case}, {named(who)}, up to {failed:,.0f} calls of a round failed, and are not counted."
+TABLES = "../bench/results/tables.md"
+DIRECT, STREAMS, JOBS, SERVICERS = "Direct calls to an application", "Streams on long and lossy links", "Slow handlers under overload", "Gateway with Python servicers"
+BYPASSED, DETECTION = "Whole path with the kernel bypassed", "Failure detection, simulated"
+LIGHT, TWICE = "1,000 calls/s, 32 B", "2x the capacity"
+GRPC = {"grpc": "gRPC"}
+GRPCIO = {"grpcio, threads": "grpcio", "grpcio, asyncio": "grpcio"}
+GATEWAY_LONE = Row("The same with 32 B, one call at a time", "Gateway", "1, 32 B", "rps_per_core")
+SLOW_WORKER = Row("Calls a second", "One slow worker", "round_robin", "rps")
+STARTED = Row("A started server", "Memory", "start", MEMORY.key)
+LOSSY = Row("The same with BBR on both sides", STREAMS, "2 % loss, down", "link_pct", who="bbr", peers={"grpc, bbr": "gRPC"})
 
 
-def where_grpc_ran(tables: Sequence[Table]) -> str:
-    """Without this, a table that has no row among the losses could be taken for a win against gRPC."""
-    measured = [link(table.title) for table in tables if any("grpc" in who and who in table.peers for ways in table.cases.values() for who in ways)]
-    return f"gRPC was measured only in {listed(measured)}." if measured else "gRPC was not measured."
+def full(title: str, text: str = "") -> str:
+    """A link to a section of tables.md."""
+    return link(title, text, TABLES)
 
 
-def guide_table(run: Run) -> str:
-    return markdown(["what", "the guide", *WAYS.values()],
-                    [[what, claim, *("-" if not way else way[0] if way[1] else f"{way[0]} **missed**" for way in ways)] for what, claim, ways in claims(run["medians"])])
+def shortfalls(r: Results) -> str:
+    return f"""## What falls short
+
+- {link("An attached server", "An attached gRPC server")} costs {r.factor(ATTACHED)} the CPU time of tuned HAProxy.
+- {link("The gateway")} answers {r.factor(GATEWAY_LARGE)} as many calls of 100 KB per CPU second as a server of gRPC C++, and {r.factor(GATEWAY_LONE)} as many lone calls.
+- A node makes {r.factor(HANDSHAKES)} as many {link("Handshakes", "handshakes")} per CPU second as the Rust crate's server.
+- A started node takes {r.factor(STARTED)} the {link("Memory", "memory")} of that server.
+- On {link("Long and lossy links", "a lossy link")}, a stream with BBR reaches {r.factor(LOSSY)} the goodput of gRPC with BBR. With the default, CUBIC, it reaches {r.factor(LOSSY._replace(who="node"))}.
+- With {full("One slow worker", "one slow worker")} and `round_robin`, a director answers {r.factor(SLOW_WORKER)} as many calls as the crate's clients get by calling workers directly.
+
+The full tables begin with {full("What falls short", "every comparison that rpcnet loses")}, which includes the encoders of JSON and MessagePack."""
 
 
-def conditions(run: Run) -> str:
-    most = max((len(rounds) for cases in run["rounds_of"].values() for ways in cases.values() for rounds in ways.values()), default=0)
-    more = f" Where a target depends on a small difference, its servers have up to {most} rounds, some of them shorter." if most > run["rounds"] else ""
-    more += "".join(f" The part `{part}` is from a run of its own on the same machine, with commit {of['commit']}." for part, of in run.get("run_apart", {}).items())
-    return (f"The run is of commit {run['commit']} and of {run['date']}, and has {run['rounds']} rounds of {run['seconds']:g} s for each figure. Loads with few calls, "
-            f"many clients or a long link have longer rounds.{more} The machine is virtual, with {machine(run)}. "
-            f"It {'was otherwise idle' if was_idle(run) else 'had other work'} when the run began.")
+def method(r: Results) -> str:
+    return f"""## Method
+
+Everything was measured on a virtual machine with {r.machines()}. No figure comes from a real network card or from several machines. \
+The main run is of commit {r.run['commit']}, and {full("Runs", "the other runs")} have their own conditions. \
+Each node has one lcore. Links are veth pairs or loopback unless a section says otherwise, and gRPC, HAProxy, nginx and NATS use TLS.
+
+The servers take turns in several rounds, and a figure is the median of its rounds. **Calls per CPU second** divides the calls by the CPU time of all server processes, \
+including the time in which a node polls. A load with calls *in flight* is a closed loop, in which each response starts the next call. \
+An *offered* load is an open loop, in which latency counts from the time at which a call was due.
+
+A **ratio** is rpcnet's figure divided by that of the best peer, in that peer's best configuration. For a time or a size, a ratio below 1 is better. A ratio is taken within each round if both sides have equally many, \
+so it can differ from the quotient of the medians. Its lowest and highest values are in parentheses. If that range includes 1, the two are **level**. {AT_SATURATION}
+
+Ratios depend on the machine, and can halve or double on another one. So compare figures only within a row, and [measure your own nodes](operations/tune.md#load-tests)."""
 
 
-def cipher_limit(run: Run) -> str:
-    limit = run["aead_limit"].get("echo_gbit_per_s")
-    return f" It is measured in each round of the loads that show it, and the median of the run counts: {spread(limit, count)} Gbit/s." if limit else ""
+def native_calls(r: Results) -> str:
+    rows = r.table(
+        Row("32 B, 64 in flight: calls per CPU second", DIRECT, "64, 32 B", "rps_per_core", True),
+        Row("The same with 100 KB, 16 in flight", DIRECT, "16, 100 KB", "rps_per_core", True),
+        Row("The same with 32 B, 1,000 offered a second", DIRECT, LIGHT, "rps_per_core"),
+        Row("A handler in Rust, 64 in flight: calls per CPU second", "Rust behind a node", "1 x 64", "rps_per_core", True))
+    return f"""## Native calls
+
+A client calls one node, and {full(DIRECT, "an application in C")} or {full("Rust behind a node", "in Rust")} returns the payload. Node and application share a core. \
+The peers are the server of the Rust crate `rpcnet` 0.1.0 and gRPC C++, each with such a handler.
+
+{rows}
+
+A node's built-in echo {full("Payload size", "costs less")} than an application, so a service does not reach the figures in the right half of this plot.
+
+![By payload size: calls forwarded per CPU second for rpcnet, HAProxy and nginx, and payload echoed per CPU second for rpcnet, the Rust crate, s2n-quic and gRPC](benchmarks.svg)"""
+
+
+def path(r: Results) -> str:
+    rows = r.table(PATH_SMALL, PATH_LARGE, PATH_CROWD, whole_path("The same with one call at a time", LONE, saturated=False),
+                   Row("The director alone, 1 KB, 16 in flight: calls per CPU second", "Director beside proxies", KILO, "rps_per_core", True,
+                       peers={"haproxy": "HAProxy", "haproxy, tuned": "HAProxy", "nginx": "nginx"}))
+    crowd, bulk = (r.value(BYPASSED, case, "node", "servers_us") for case in (CROWD, BULK))
+    return f"""## The whole path
+
+A client calls a director, which forwards each call to a worker with an application in C. The director has one core, and all else shares the other. \
+{full("Whole path beside peers", "Two other stacks")} do the same work: HAProxy with workers on gRPC C++, and NATS, which has no deadlines, retries or flow control for a call.
+
+{rows}
+
+With {full(BYPASSED, "the kernel bypassed")} over virtio, the path makes {crowd} calls per CPU second for 1,000 clients, and {bulk} with 100 KB. No peer runs on that link. \
+[Sizing](operations/sizing.md#size-a-cluster) has the cost of each stage."""
+
+
+def guide(r: Results) -> str:
+    shown = [0, 1, *(2 + list(WAYS).index(way) for way in ("node", "forwarded"))]
+    titles, *rows = ([row[i] for i in shown] for row in guide_rows(r.run) if row[0] in ("what", "172,000 offered: calls a second", "172,000 offered: p50", "172,000 offered: p99"))
+    return f"""### {GUIDE}
+
+The crate's guide gives figures for 172,000 calls a second. Here they are offered to the built-in echo of three workers, which share the machine with their clients. \
+The crate's director only names workers, so the guide means direct calls.
+
+{markdown(titles, rows)}
+
+{CLOSED_CASE} The full tables have {full(GUIDE, "all claims of the guide")}."""
+
+
+def latency(r: Results) -> str:
+    rows = r.table(
+        Row("Direct, 1,000 offered a second: median", DIRECT, LIGHT, "p50_us", peers=CRATE),
+        Row("The same: p99", DIRECT, LIGHT, "p99_us", peers=CRATE),
+        Row("The whole path, one call at a time: median", "Whole path beside peers", LONE, "p50_us", peers=STACKS))
+    links = r.table(
+        Row("One stream at 100 ms and 200 Mbit/s: share of the link's rate", STREAMS, "100 ms, down", "link_pct", peers=GRPC),
+        Row("The same at 20 ms, 50 Mbit/s and 2 % loss", STREAMS, "2 % loss, down", "link_pct", peers=GRPC),
+        LOSSY,
+        Row("Lone small calls on that lossy link: p99", "Small calls on a lossy link", "2 % loss, lone calls", "p99_us"))
+    return f"""## Latency
+
+These calls have 32 bytes, and an application answers them. At 1,000 calls a second, all servers sleep between calls. \
+When calls follow each other at once, nodes poll and the peers sleep, which favours rpcnet.
+
+{rows}
+
+The first two rows leave gRPC out. {LATE_CLIENT}
+
+{guide(r)}
+
+### Long and lossy links
+
+{full(STREAMS, "These links")} are emulated. gRPC runs over the kernel's TCP, and both sides use CUBIC unless a row says BBR.
+
+{links}"""
+
+
+def jobs(r: Results) -> str:
+    rows = r.table(
+        Row("Twice the capacity is offered: share of the capacity that is answered in time", JOBS, TWICE, "goodput_pct", who="forwarded", peers=TUNED),
+        Row("The same: mean time until a call fails", JOBS, TWICE, "failure_ms", who="forwarded", peers=TUNED),
+        Row("A batch of 160 calls with a deadline of 2.5 s: calls that succeed", JOBS, "batch", "succeeded_pct", who="forwarded", peers=TUNED))
+    grpcio, haproxy = (r.value(JOBS, TWICE, who, "goodput_pct") for who in ("grpcio", "haproxy"))
+    return f"""## Jobs and overload
+
+{full(JOBS, "Four Python threads")} behind a director take 50 ms for each call, and the deadline is 500 ms. rpcnet has its default settings. \
+HAProxy stands in front of grpcio, and is tuned with a queue timeout that suits this job and this deadline.
+
+{rows}
+
+HAProxy's timeout fails calls sooner, but it also fails those of a batch that could have waited. Without it, HAProxy answers {haproxy} of the capacity in time under the load of the first row, \
+and grpcio alone answers {grpcio}. When {full("Clients that hang up", "clients hang up")} instead of naming a deadline, a director answers {r.value("Clients that hang up", TWICE, "forwarded", "goodput_pct")}."""
+
+
+def python(r: Results) -> str:
+    rows = r.table(PYTHON, Row("The same with asyncio, 64 in flight", "Python", "asyncio, 64", "rps_per_cpu", True),
+                   Row("An embedding model, 64 clients over HTTP: CPU time for a call", "Embeddings in batches", "64-clients", "cpu_us", True))
+    return f"""## Python
+
+{full("Python", "A client in Python")} calls a service in Python, which returns 64 bytes. CPU time is that of client, service and node. \
+With {full("Embeddings in batches", "a real model")} that runs in batches, the model takes nearly all the time.
+
+{rows}"""
+
+
+def gateway(r: Results) -> str:
+    rows = r.table(
+        GATEWAY_SMALL, GATEWAY_LARGE, GATEWAY_LONE, Row("The same with 64 in flight from one client of gRPC C++", "Gateway", "64, 32 B", "rps_per_core", True),
+        Row("A Python servicer with threads, 32 B, 64 in flight: calls per CPU second", SERVICERS, "64, 32 B", "rps_per_core", True, peers=GRPCIO),
+        Row("The same with 100 KB, 16 in flight", SERVICERS, "16, 100 KB", "rps_per_core", True, peers=GRPCIO))
+    return f"""## The gateway
+
+A gRPC client calls {full("Gateway", "a service in C")} or {full(SERVICERS, "a Python servicer")} through [the gateway](guide/gateway.md) and a node, which all share one core. \
+The peer is gRPC's own server, with nothing in front of it.
+
+{rows}
+
+Each byte passes a cipher three times as often as in a server of gRPC, which makes large calls costly. Small calls are cheap only when many arrive together, \
+as they do from h2load in the first row. The client of gRPC C++ sends only a few at a time."""
+
+
+def attached(r: Results) -> str:
+    rows = r.table(ATTACHED, ATTACHED._replace(what="The same: p99", key="p99_us"),
+                   ATTACHED._replace(what="Twice the capacity is offered: share of the threads' time in calls that succeed", case=TWICE, key="goodput_pct"))
+    return f"""## An attached server
+
+{full(ATTACHED.table, "Two unchanged servers of grpcio")} run jobs of 10 to 250 ms. A call passes a gateway, a director, a worker's node and [`rpcnet-attach`](guide/attach.md), \
+or else only HAProxy. CPU time is that of all processes between client and servers. At such low rates, nearly every event wakes one of them.
+
+{rows}"""
+
+
+def handshakes(r: Results) -> str:
+    return f"""## Handshakes
+
+{full("Handshakes", "A client")} opens and closes connections, 16 at a time, each with a full TLS handshake. A handshake costs far more than a call, so keep connections open.
+
+{r.table(HANDSHAKES)}"""
+
+
+def memory(r: Results) -> str:
+    rows = r.table(STARTED, Row("Each further idle connection", "Memory", "further idle connection", MEMORY.key),
+                   Row("Each of 1,000 busy connections, with the fixed costs of that load", "Many clients", "1,000", MEMORY.key, peers=CRATE))
+    further = further_busy_bytes(r.run)
+    return f"""## Memory
+
+These rows show the resident memory of all server processes.
+
+{rows}
+
+### The memory of a connection
+
+A connection's memory depends on what it does. An idle connection is [packed](internals/architecture.md) after a few seconds, and then takes least. \
+With one small call in flight, {full("Many clients", "each further connection")} adds {octets(further) if further else NO_RESULT} of resident memory. \
+Of that, about {r.value("Many clients", "10,000", "node", "heap_bytes_each")} is the connection's own state, which counts against `limits.connection_heap`.
+
+To set that limit, allow {IDLE_KIB} KiB for each idle connection, and {BUSY_KIB} KiB for each busy one, which is an upper bound. \
+The limit has to provide at least {MIXED_KIB} KiB for each connection. That is enough while at most a fifth of them are busy."""
+
+
+def gossip(r: Results) -> str:
+    rows = r.table(
+        Row("1,000 nodes: p99 of the time until all know of a crash", DETECTION, "1,000", "crash"),
+        Row("The same with 100 nodes, of which a fifth are slow", DETECTION, "100", "slow"),
+        Row("1,000 quiet nodes: bytes that each sends in a second", DETECTION, "1,000", "sent"))
+    return f"""## Gossip
+
+These clusters are {full(DETECTION, "simulated")}, with a gossip interval of 1 s and no limit of bandwidth. Traffic leaves out the headers of IP, UDP and QUIC.
+
+{rows}
+
+The full tables also have {full("Large clusters, simulated", "the CPU time of gossip")} and {full("Balancing strategies, simulated", "the balancing strategies")}."""
 
 
 def page(run: Run) -> str:
-    tables = [replace(table, peers={who: name for who, name in table.peers.items() if who not in EARLIER}) for table in run_tables.tables(run)]
-    build = "It is the profile-guided build that is shipped" if run.get("profile_guided", {}).get("node") else "The run does not record a profile-guided build"
-    left_out, sections = "".join(f"{item}\n" for item in gaps(run)), "\n".join(map(section, tables))
+    results = Results(run)
+    sections = "\n\n".join(part(results) for part in (shortfalls, method, native_calls, path, latency, jobs, python, gateway, attached, handshakes, memory, gossip))
     return f"""# Benchmarks
 
 {MADE_BY}
 
-{first_screen(run)}
+This page compares rpcnet with its peers for each use. [The full tables]({TABLES}) have every figure with its spread, its conditions and its command. \
+[Benchmarking](internals/benchmarking.md) says how to repeat the measurements.
 
-[Method](#method) explains the figures, and [Results](#results) has their spread. [Further benchmarks](benchmarks-further.md) has the libraries, overload, port drivers and simulations. To measure your own nodes, see [tune.md](operations/tune.md#load-tests).
-
-![By payload size: calls forwarded per CPU second for rpcnet, HAProxy and nginx, and payload echoed per CPU second for rpcnet, the Rust crate, s2n-quic and gRPC](benchmarks.svg)
-
-## {GUIDE}
-
-The guide of the crate `rpcnet` gives the figures in the second column. The other columns are from [Clusters](#clusters) and [One slow worker](#one-slow-worker), where all nodes and clients share {run['cores']} cores. Our workers answer with the built-in echo, and the crate's with a handler. The crate's director only names workers, so the guide's calls are direct ones. Where the guide gives a range, its worse end counts, but the first row has to reach 172,000. Where a cluster answers fewer calls than the 172,000 offered, its CPU use is that of the lower rate.
-
-{guide_table(run)}
-
-The guide's figures for codecs are beside ours in [Serialization](benchmarks-further.md#serialization).
-
-## What falls short
-
-{loss_table(tables)}
-
-{where_grpc_ran(tables)} The further benchmarks have [their own list](benchmarks-further.md#what-falls-short).
-
-## Method
-
-{conditions(run)}
-
-| server | what it is |
-|---|---|
-| rpcnet | Nodes with one lcore and the default configuration. {build} |
-| HAProxy, nginx | Debian's packages, as proxies of HTTP/2 with TLS |
-| NATS | Debian's `nats-server` and libnats, with TLS |
-| Rust crate | The server of the crate `rpcnet` 0.1.0 |
-| s2n-quic | A plain echo on s2n-quic, the QUIC library of that crate, without an RPC layer |
-| gRPC | An echo on gRPC C++ with TLS |
-
-Unless a section says otherwise, the method is the node's built-in `echo`, the payload is 32 bytes, and the driver is `af_packet` on a veth pair with an MTU of 1500. The server has one core and the client has another. The load is a closed loop: each response starts the next call. The client is `rpcnet-bench`. gRPC and the proxies have their own clients, so their figures compare whole stacks.
-
-Each connection has a port of its own, and all servers are sampled alike. The client connects and warms up first. The server's CPU time is read just before and just after the measured time, and the benchmark sleeps in between.
-
-The servers take turns within each round. A cell shows the median of the rounds, with the lowest and highest in parentheses, or a dash if there is no result. The speed of a virtual machine drifts within minutes, so the comparisons within a row are the most reliable.
-
-- **Per CPU second** divides the calls by the CPU time of all the server's processes. That includes the time in which a node busy-polls.
-- **Per busy second** counts only the loop iterations that found work. It estimates what a core can do when its clients keep it saturated.
-- **Per second** is the rate by the wall clock, which the client often limits.
-- **Client busy** is the share of the time in which `rpcnet-bench` had work. Above 90 %, the client is the limit.
-- **Gbit** counts the payload in one direction, without headers. An echo moves as much in the other direction.
-- **The AES-GCM limit** is what the server's core could echo if it only decrypted and encrypted datagrams of 1,400 bytes.{cipher_limit(run)} A share of it is by CPU time.
-
-### What the figures leave out
-
-- No figure comes from a real network card or from several machines. Delay, loss and reordering are emulated.
-- Only [Several lcores](#several-lcores) has nodes with more than one lcore, and at most two of those work at the same time.
-- The kernel delivers a packet over a veth pair in the sender's CPU time. So no server is charged for that part of receiving, and each is charged for the delivery of its responses.
-- Where clients call several workers directly, a latency is the mean of the workers' values, weighted by calls.
-{left_out}
-## Results
-
-{sections}"""
-
-
-# ---- the further benchmarks ----
-
-
-def further_runs() -> Iterator[list[str]]:
-    files = {**{part.file: part.command for part in further_tables.OWN_PARTS}, "jobs.json": "bench/overload", "hang-up.json": "bench/overload --hang-up",
-             "attach.json": "bench/attach", "embeddings.json": "bench/embeddings", "ports.json": "bench/ports", "simulations.json": "bench/results/remake simulations"}
-    for name, command in files.items():
-        if (HERE / name).exists():
-            run = read(name)
-            rounds = f"{run['rounds']} of {run['seconds']:g} s" if "seconds" in run else str(run["rounds"])
-            yield [f"`{command}`", run["commit"], run["date"], machine(run), rounds, "idle" if was_idle(run) else "had other work"]
-
-
-def further_page() -> str:
-    tables = further_tables.tables()
-    sections = "\n".join(map(section, tables))
-    runs = (read(file) for file in dict.fromkeys(part.file for part in further_tables.OWN_PARTS))
-    left_out = "\n".join(item for run in runs if {"left_out", "medians"} <= run.keys() for item in gaps(run))
-    left_out += "\n\n" if left_out else ""
-    return f"""# Further benchmarks
-
-{MADE_BY}
-
-This page has the measurements that are not part of [the main run](benchmarks.md): libraries, overload, port drivers and simulations. Each comes from a run of its own, with the commit and machine that [Runs](#runs) names. So compare figures only within one table. The terms are those of [the main run's method](benchmarks.md#method).
-
-## What falls short
-
-{loss_table(tables)}
-
-## Runs
-
-`bench/results/remake` repeats these runs. Except for CPU time, the results of a simulation are the same on every machine.
-
-{markdown(["program", "commit", "date", "machine", "rounds", "the machine before the run"], further_runs())}
-
-{left_out}## Results
-
-{sections}"""
+{sections}
+"""

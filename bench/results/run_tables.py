@@ -1,4 +1,4 @@
-"""The tables of docs/benchmarks.md: the parts of the default run of bench/run, each with the method that made it."""
+"""The tables of the parts of the default run of bench/run, each with the method that made it."""
 from figures import count, time_of
 from stored import (BITS, CLIENT_BUSY, CLOSED_LOOP, CRATE, EARLIER, MEMORY, NODE, P50, P99, PEERS, PER_BUSY, PER_CPU, RATE, TAIL, WALL_RATE, Cases, Quantity, Run, Table,
                     further_busy_bytes, nanoseconds, octets)
@@ -93,7 +93,7 @@ def direct_tables(run: Run) -> list[Table]:
               "offered per second", (WALL_RATE, P50, TAIL, CPU_USE), {**NODE, **NODE_TICK}, {**EARLIER, **PEERS}),
         table(run, "clients", "Many clients", "Each client has a connection, a UDP port and one call in flight. One thread plays all clients. Each round "
               "has a new server, and memory is the growth of its resident set for each client, which includes fixed costs. The node has the limits and the longer "
-              "receive queue of [the sizing guide](operations/sizing.md#thousands-of-clients), and the peers have their defaults. The figures are those of the steady "
+              "receive queue of [the sizing guide](../../docs/operations/sizing.md#thousands-of-clients), and the peers have their defaults. The figures are those of the steady "
               "state. The warm-up leaves out the first seconds, in which a new node is slow if all 10,000 clients begin at once." + busy_slope(run), "clients",
               (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, MEMORY, Quantity("heap_bytes_each", "heap of a connection", octets), CLIENT_BUSY), peers={**CRATE, "s2n-quic": "s2n-quic"}),
         table(run, "handshakes", "Handshakes", "The client opens and closes connections, each with a full TLS handshake.", "at a time", CLOSED_LOOP, peers=CRATE),

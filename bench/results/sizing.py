@@ -19,7 +19,8 @@ LOADS = (
 )
 # What the example assumes. ASSUMED_PER_S stands in for an lcore's rate if the run has none.
 PEAK_PER_S, WORKER_PER_S, ASSUMED_PER_S, CLIENTS, RESPONSE_S = 200_000, 2000, 30_000, 20_000, 0.05
-USED_PCT, BUSY_KIB, IDLE_KIB = 70, 45, 4
+USED_PCT = 70
+BUSY_KIB, IDLE_KIB, MIXED_KIB = 45, 4, 12  # of limits.connection_heap for a connection, as the help of that key says
 LINK_GBIT = (10, 25, 100)
 LINK_LOADS = (("1 KB, 1,000 clients", "1000x1, 1 KB", 1000), ("1 KB, one client", KILO, 1000), ("10 KB, one client", "1x16, 10 KB", 10_000), ("100 KB, one client", BULK, 100_000))
 # For each role: its stages, and how many payloads of a call pass its port in each direction.
@@ -68,7 +69,7 @@ Then check the limits, which hold for each lcore. Divide the load by the lcores 
 def block(run: Run) -> str:
     return f"""{costs(run)}
 
-The times are CPU time for one call, whose request and response each have the given size. They are medians of [the benchmark of the whole path](../benchmarks.md#whole-path), \
+The times are CPU time for one call, whose request and response each have the given size. They are medians of [the benchmark of the whole path](../../bench/results/tables.md#whole-path), \
 with commit {run['commit']} on {run['cpu']}. The benchmark's application only returns the request, so add the time of your handler.{further_costs(run)}
 
 The lcores that you need are the peak load, divided by {USED_PCT} % of the last column. Spread them over at least three directors, and add one director, so that the others can \
@@ -90,7 +91,7 @@ def link_section(run: Run) -> str:
 
     table = markdown(["calls", *(f"{role}, MTU {mtu}" for mtu in MTUS.values() for role in ROLES)],
                      [[title, *(cores(case, size, who, role) for who in MTUS for role in ROLES)] for title, case, size in LINK_LOADS])
-    source = ("[on virtio](../benchmarks.md#whole-path-with-the-kernel-bypassed), with the kernel bypassed. "
+    source = ("[on virtio](../../bench/results/tables.md#whole-path-with-the-kernel-bypassed), with the kernel bypassed. "
               "That time includes polling while a node waits for the others, so a saturated node may need fewer." if part == "bypassed" else
               "[above](#size-a-cluster), which was measured over veth pairs. The cost with the kernel bypassed or at MTU 9000 is not yet measured, so plan with the columns for 1500.")
     return f"""## Cores for a link

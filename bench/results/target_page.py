@@ -12,7 +12,7 @@ from further_tables import OWN_PARTS
 from layout import MADE_BY, link, listed, section
 from profiles import profile_table
 from stored import EARLIER, HERE, Run, read
-from targets import BASELINE, LIBRARY_TARGETS, targets
+from targets import BASELINE, LIBRARY_TARGETS, targets, times
 
 CONTEXT_MOST_PCT = 20  # the target for the cost of a full context
 
@@ -130,7 +130,9 @@ def with_baseline_only(run: Run) -> Run:
 def page(run: Run) -> str:
     run = with_baseline_only(run)
     rows = list(targets(run["medians"], run["left_out"], rounds=run["rounds_of"]))
-    further = list(targets({part.name: part.medians() for part in OWN_PARTS}, (), LIBRARY_TARGETS, {part.name: part.rounds() for part in OWN_PARTS}))
+    # A ratio has the same digits here as on the other pages.
+    of_libraries = [replace(target, show=times) if target.show(1).endswith("x") else target for target in LIBRARY_TARGETS]
+    further = list(targets({part.name: part.medians() for part in OWN_PARTS}, (), of_libraries, {part.name: part.rounds() for part in OWN_PARTS}))
     missed, further_missed = misses(rows), [*misses(further), *misses_of_other_programs()]
     verdicts = [row["met"] for row in rows]
     counts = [f"{verdicts.count(v)} {v or 'not measured'}" for v in ("met", "missed", "failed", None) if v in verdicts]
@@ -139,7 +141,7 @@ def page(run: Run) -> str:
 
 {MADE_BY}
 
-This page compares the stored results with the project's own targets. [benchmarks.md](../../docs/benchmarks.md) has the method and the peers.
+This page compares the stored results with the project's own targets. [benchmarks.md](../../docs/benchmarks.md#method) has the method, and [tables.md](tables.md) the figures.
 
 The run of commit {run['commit']} has {len(verdicts)} targets: {listed(counts)}. A target is judged by its median, and the lowest and highest values are in parentheses. A ratio of two servers with equally many rounds is taken within each round; other ratios have the widest spread that the rounds allow. A stretch is a harder bound that is hoped for. For an open target, no way to reach it is known. The earlier build counts only if it is `build/{BASELINE}`, and was built in the same way as rpcnet.
 
@@ -151,9 +153,9 @@ The run of commit {run['commit']} has {len(verdicts)} targets: {listed(counts)}.
 
 {met_table(rows)}
 {unmeasured(rows + further)}
-## Targets of the further benchmarks
+## Targets of the other runs
 
-These come from [other runs](../../docs/benchmarks-further.md#runs), and from the instruction counts of `bench/guard/run`. The following are missed:
+These come from [other runs](tables.md#runs), and from the instruction counts of `bench/guard/run`. The following are missed:
 
 {missed_table(further_missed)}
 

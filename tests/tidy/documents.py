@@ -258,7 +258,7 @@ TABLE = "bench/results/table"
 
 
 def check_results(tree):
-    """the figures of the README and of sizing.md, the pages of benchmarks and their plots are what bench/results/table makes"""
+    """the figures of the README and of sizing.md, the page of benchmarks, its tables and its plots are what bench/results/table makes"""
     if TABLE not in tree.paths:
         for path, text in documents(tree):
             if "<!-- results -->" in text or f"by {TABLE}" in text:

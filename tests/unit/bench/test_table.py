@@ -17,6 +17,7 @@ import run_tables  # noqa: E402
 import sizing  # noqa: E402
 import stored  # noqa: E402
 import summary  # noqa: E402
+import table_page  # noqa: E402
 import target_page  # noqa: E402
 import targets  # noqa: E402
 from figures import medians  # noqa: E402
@@ -40,48 +41,70 @@ def row(text, start):
     return next(line for line in text.splitlines() if re.match(rf"\| \[?{re.escape(start)}", line)).strip("| ").split(" | ")[1:]
 
 
+def handshakes(ours, theirs):
+    return run_of({"handshakes": {"16": {who: [{"rps_per_core": rate} for rate in rates] for who, rates in (("node", ours), ("published", theirs))}}})
+
+
 class Summary(unittest.TestCase):
     def test_the_whole_path_is_compared_with_the_best_configuration_of_the_best_peer(self):
         for plain, tuned in (20, 50), (50, 20):
             text = summary.headline(path(targets.KILO, node=10, nats=40, **{"nats, asap": 45, "haproxy, grpc": plain, "haproxy, tuned, grpc": tuned}))
-            self.assertEqual(row(text, "Whole path, 1 KB"), ["50.0 k", "HAProxy with gRPC 25.0 k; NATS 12.5 k", "2.0x better"])
+            self.assertEqual(row(text, "Native calls"), ["50.0 k", "HAProxy with gRPC 25.0 k; NATS 12.5 k", "better at saturation: 2x"])
 
     def test_an_untuned_peer_alone_gives_no_win(self):
         run = path(targets.KILO, node=10, nats=40, haproxy=50, nginx=40, **{"nats, asap": 45, "haproxy, grpc": 50})
-        self.assertEqual(row(summary.headline(run), "Whole path, 1 KB"), ["50.0 k", "HAProxy with gRPC not measured; NATS 12.5 k", "-"])
-        self.assertEqual(row(manual.page(run), "Director, 1 KB")[-1], "-")
+        self.assertEqual(row(summary.headline(run), "Native calls"), ["50.0 k", "HAProxy with gRPC not measured; NATS 12.5 k", "-"])
+        self.assertEqual(row(manual.page(run), "The director alone")[-1], "-")
 
-    def test_the_built_in_echo_is_not_in_the_table_of_the_readme(self):
-        run = run_of({part: STORED["rounds_of"][part] for part in ("outstanding", "payloads", "load", "clients", "guide")})
-        self.assertEqual(summary.headline(run).split("\n\n")[0], summary.headline(run_of({})).split("\n\n")[0])
+    def test_a_ratio_is_taken_within_each_round_on_every_page(self):
+        run = handshakes([100, 300, 320], [400, 375, 640])  # the quotient of the medians is 0.75
+        for text, start in ((summary.headline(run), "Handshakes per"), (manual.page(run), "Handshakes per"), (table_page.page(run), "Handshakes]"), (target_page.page(run), "full handshakes")):
+            self.assertIn("0.5x (0.25x-0.8x)", " ".join(row(text, start)))
 
-    def test_the_case_study_is_judged_by_the_guide(self):
-        text = summary.headline(run_of({"path": {targets.CROWD: {"node": [{"rps": 200e3, "p99_us": 9000}]}}}))
-        self.assertEqual([row(text, start)[::2] for start in ("Case study, ten", "Case study: p99")], [["200 k", "met"], ["9 ms", "**missed**"]])
+    def test_the_stored_ratios_are_those_of_the_targets(self):
+        page, of_targets = manual.page(STORED), target_page.page(STORED)
+        for start, target in ("A handler in Rust", "rpcnet-app, 64 calls"), ("Python client and service", "Python, threads, 1 at"):
+            self.assertEqual(row(page, start)[-1].partition(": ")[2], row(of_targets, target)[0])
+
+    def test_a_difference_within_the_spread_is_level(self):
+        run = handshakes([80, 90, 110], [100, 100, 100])
+        self.assertEqual(row(manual.page(run), "Handshakes per")[-1], "level: 0.9x (0.8x-1.1x)")
+        self.assertNotIn("| [Handshakes]", table_page.page(run))
+
+    def test_a_loss_is_marked_and_listed(self):
+        run = run_of({"links": {"2 % loss, lone calls": {"node": [{"p99_us": 90e3}], "grpc": [{"p99_us": 60e3}]}}})
+        self.assertEqual(row(manual.page(run), "Lone small calls"), ["90 ms", "gRPC 60 ms", "**worse**: 1.5x"])
+        self.assertEqual(row(table_page.page(run), "Small calls on a lossy link")[-1], "gRPC 1.5x")
+
+    def test_the_readme_and_the_page_stay_short(self):
+        self.assertLessEqual(len(summary.headline(STORED).split("\n\n")[0].splitlines()), 2 + 10)
+        self.assertLess(len(manual.page(STORED).split()), 3000)
+
+    def test_the_open_load_of_the_guide_is_judged_by_the_guide(self):
+        for us, judged in (4000, ["4 ms", "met"]), (9000, ["9 ms", "**missed**"]):
+            self.assertEqual(row(summary.headline(run_of({"guide": {targets.OFFERED: {"node": [{"p99_us": us}]}}})), "172,000 calls")[::2], judged)
+
+    def test_a_missed_figure_of_the_guide_is_marked_unless_it_is_of_the_closed_case_study(self):
+        page = table_page.page(run_of({"guide": {targets.THOUSAND: {"node": [{"p99_us": 9000}]}, "5 workers": {"node": [{"rps": 249e3}], "forwarded": [{"rps": 300e3}]}}}))
+        self.assertEqual(row(page, "five workers"), ["250,000", "249 k **missed**", "-", "300 k", "-"])
+        self.assertEqual(row(page, "ten workers, 1,000 clients: p99")[1], "9 ms")
+
+    def test_the_latency_of_our_late_client_is_not_shown_as_that_of_grpc(self):
+        run = run_of({"handlers": {"1,000 calls/s, 32 B": {who: [{"p50_us": us}] for who, us in (("node", 80), ("published", 100), ("grpc", 777))}}})
+        self.assertEqual(["777 us" in text for text in (summary.headline(run), manual.page(run), table_page.page(run))], [False, False, True])
 
     def test_a_further_connection_has_no_fixed_costs(self):
         run = run_of({"clients": {str(n): {"node": [{"bytes_each": 25e3 + 40e6 / n}]} for n in (1000, 10_000)}})
-        self.assertIn("each further busy connection takes a node 25 KB", summary.headline(run))
-
-    def test_a_loss_is_on_the_first_screen(self):
-        page = manual.page(run_of({"links": {"2 % loss, lone calls": {"node": [{"p99_us": 90e3}], "grpc": [{"p99_us": 60e3}]}}}))
-        screen = page.partition("\n## ")[0]
-        self.assertEqual(row(screen, "Lone calls at 2 % loss"), ["90 ms", "gRPC 60 ms", "**1.50x worse**"])
-        self.assertEqual(row(page, "Small calls on a lossy link")[-1], "gRPC 1.5x")
+        self.assertIn("adds 25 KB of resident memory", manual.page(run))
 
     def test_the_earlier_build_is_no_peer(self):
         run = run_of({"slow_worker": {"evenly": {"node": [{"p99_us": 900}], "earlier": [{"p99_us": 300}]}}})
-        self.assertNotIn("earlier build", manual.page(run))
+        self.assertNotIn("earlier build", manual.page(run) + table_page.page(run))
         self.assertEqual(row(target_page.page(run), "evenly, earlier build")[-1], "300 us")
 
-    def test_a_missed_figure_of_the_guide_is_shown_and_counted(self):
-        page = manual.page(run_of({"guide": {"3 workers": {"node": [{"rps": 200e3}]}, "5 workers": {"node": [{"rps": 249e3}], "forwarded": [{"rps": 300e3}]}}}))
-        self.assertEqual(row(page, "five workers"), ["250,000", "249 k **missed**", "-", "300 k", "-"])
-        self.assertIn(f"meets 1, misses 1 and has no result for {len(targets.CLAIMS) - 2}.", page)
-
     def test_only_an_idle_machine_is_called_idle(self):
-        self.assertEqual(["otherwise idle" in manual.page(run_of({}, load_average_before=load)) for load in (0.1, 3)], [True, False])
-        self.assertEqual(["otherwise idle" in manual.page(run_of({}, load_average_before=2, busy_pct_before=pct)) for pct in (1, 50)], [True, False])
+        runs = [*(run_of({}, load_average_before=load) for load in (0.1, 3)), *(run_of({}, load_average_before=2, busy_pct_before=pct) for pct in (1, 50))]
+        self.assertEqual([row(table_page.page(run), "`bench/run`")[-1] for run in runs], ["idle", "had other work"] * 2)
 
 
 class Sizing(unittest.TestCase):
@@ -127,12 +150,12 @@ class Gaps(unittest.TestCase):
 
     def test_the_pages_keep_their_headings_whatever_has_failed(self):
         found, headings = STORED["rounds_of"], re.compile(r"^#.*", re.M)
-        wanted = headings.findall(manual.page(STORED))
+        wanted = headings.findall(manual.page(STORED) + table_page.page(STORED))
         for lost in ("node", "earlier", "published", "grpc", "haproxy", "path", "payloads", None):
             left = {part: {case: {who: r for who, r in ways.items() if who != lost} for case, ways in cases.items()} for part, cases in found.items() if lost and part != lost}
             run = run_of(left, left_out=[{"what": lost or "all", "why": "it has ended", "failed": True}])
             with self.subTest(lost=lost):
-                page = manual.page(run)
+                page = manual.page(run) + table_page.page(run)
                 self.assertEqual(headings.findall(page), wanted)
                 self.assertIn("(it has ended)", page)
                 self.assertNotRegex(page + summary.headline(run) + sizing.block(run) + target_page.page(run), r"\b(nan|inf|None(?! is recorded))\b")
