@@ -1,7 +1,7 @@
 """The tables of the parts of the default run of bench/run, each with the method that made it."""
 from figures import count, time_of
 from stored import (BITS, CLIENT_BUSY, CLOSED_LOOP, CRATE, EARLIER, MEMORY, NODE, P50, P99, PEERS, PER_BUSY, PER_CPU, RATE, TAIL, WALL_RATE, Cases, Quantity, Run, Table,
-                    further_busy_bytes, nanoseconds, octets)
+                    nanoseconds, octets)
 from targets import LONE, PATH_PEERS, PROXIES, percent, times
 
 DIRECTOR_TICK = {"tick": "with `lcores.tick: 500us`"}
@@ -34,11 +34,6 @@ def table(run: Run, part: str, title: str, method: str, case_title: str, quantit
 def lone_rounds(run: Run) -> str:
     rounds = sorted(one[P50.key] for one in run["rounds_of"].get("path", {}).get(LONE, {}).get("node", []))
     return f" A lone call's latency can fall into groups that the median hides: its rounds have {', '.join(map(time_of, rounds))}." if rounds else ""
-
-
-def busy_slope(run: Run) -> str:
-    further = further_busy_bytes(run)
-    return f" Between 1,000 and 10,000 clients, each further busy connection takes a node {octets(further)}." if further else ""
 
 
 def path_tables(run: Run) -> list[Table]:
@@ -94,7 +89,8 @@ def direct_tables(run: Run) -> list[Table]:
         table(run, "clients", "Many clients", "Each client has a connection, a UDP port and one call in flight. One thread plays all clients. Each round "
               "has a new server, and memory is the growth of its resident set for each client, which includes fixed costs. The node has the limits and the longer "
               "receive queue of [the sizing guide](../../docs/operations/sizing.md#thousands-of-clients), and the peers have their defaults. The figures are those of the steady "
-              "state. The warm-up leaves out the first seconds, in which a new node is slow if all 10,000 clients begin at once." + busy_slope(run), "clients",
+              "state. The warm-up leaves out the first seconds, in which a new node is slow if all 10,000 clients begin at once. "
+              "[The memory of a connection](../../docs/benchmarks.md#the-memory-of-a-connection) explains memory and heap.", "clients",
               (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, MEMORY, Quantity("heap_bytes_each", "heap of a connection", octets), CLIENT_BUSY), peers={**CRATE, "s2n-quic": "s2n-quic"}),
         table(run, "handshakes", "Handshakes", "The client opens and closes connections, each with a full TLS handshake.", "at a time", CLOSED_LOOP, peers=CRATE),
         table(run, "memory", "Memory", "The proportional set size of all server processes: after the start, and for each further idle connection. "

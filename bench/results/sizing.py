@@ -3,7 +3,7 @@ from math import ceil
 
 from figures import count, markdown
 from run_tables import STAGES
-from stored import PER_CPU, Run, median, octets
+from stored import PER_CPU, Run, median
 from targets import BULK, CROWD, KILO
 
 # The title of each row, with its case of the part path and who was measured.
@@ -35,9 +35,8 @@ def costs(run: Run) -> str:
 
 
 def further_costs(run: Run) -> str:
-    handshakes, heap = median(run, "handshakes", "16", "node", PER_CPU.key), median(run, "clients", "1000", "node", "heap_bytes_each")
-    return ((f" Short-lived clients also cost their handshakes, of which a node makes [{count(handshakes)} per CPU second](../benchmarks.md#handshakes)." if handshakes else "")
-            + (f" A connection with one small call in flight takes {octets(heap)} of heap." if heap else ""))
+    handshakes = median(run, "handshakes", "16", "node", PER_CPU.key)
+    return f" Short-lived clients also cost their handshakes, of which a node makes [{count(handshakes)} per CPU second](../benchmarks.md#handshakes)." if handshakes else ""
 
 
 def example(run: Run) -> str:
@@ -55,8 +54,8 @@ def example(run: Run) -> str:
          f"{PEAK_PER_S:,} / {left} × {RESPONSE_S} = {ceil(PEAK_PER_S * RESPONSE_S / left):,}"],
         ["`limits.connections`", "Two for each of its clients, because a client of `librpcnet` has a [standby connection](directors.md); and about four for each worker "
          "that it calls, or [more](cluster.md#connections-to-a-worker) if that has many more lcores", f"2 × {idle:,} + 4 × {workers} = {busy + idle:,}"],
-        ["`limits.connection_heap`", f"{BUSY_KIB} KiB for each busy connection, and {IDLE_KIB} KiB for each idle one",
-         f"{busy:,} busy and {idle:,} idle: {ceil((BUSY_KIB * busy + IDLE_KIB * idle) / 1024)} MiB"]])
+        ["`limits.connection_heap`", "[The memory](../benchmarks.md#the-memory-of-a-connection) of its busy and its idle connections",
+         f"{busy:,} busy × {BUSY_KIB} KiB + {idle:,} idle × {IDLE_KIB} KiB = {ceil((BUSY_KIB * busy + IDLE_KIB * idle) / 1024)} MiB"]])
     return f"""For example, assume that a worker sustains {WORKER_PER_S:,} calls a second. {forwards} For {PEAK_PER_S:,} small calls a second from many clients, you need \
 {PEAK_PER_S:,} / {of_worker:,} = {workers} workers, and {PEAK_PER_S:,} / {of_lcore:,} = {lcores} lcores, both rounded up. That makes four directors with {each} \
 {'lcore' if each == 1 else 'lcores'} each, of which any three can carry the load.
