@@ -100,6 +100,7 @@ struct bench_options {
   uint64_t timeout_ns;
   uint64_t spin_ns;
   uint64_t tick_ns; /* open loop: sleep after each burst; 0: none */
+  uint32_t burst;   /* open loop: calls that are due at the same moment; 0: one */
   bool stream;      /* one streaming call per connection, items instead of calls */
   /* handshake: offer tickets; make one call on each connection; make it as early data */
   bool resume, call, early;

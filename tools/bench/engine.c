@@ -197,7 +197,8 @@ static bool send_anywhere(struct engine *e, uint64_t start_ns) {
  * are counted because the latencies leave out exactly these calls. */
 static uint64_t send_due(struct engine *e) {
   for (;; e->scheduled++) {
-    uint64_t at = schedule_at(&e->schedule, e->scheduled);
+    const uint64_t earlier = e->o->burst != 0 ? e->scheduled % e->o->burst : 0;
+    uint64_t at = schedule_at(&e->schedule, e->scheduled - earlier);
     if (at > e->now_ns)
       return at - e->now_ns;
     if (at >= e->part->end_ns)

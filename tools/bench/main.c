@@ -31,6 +31,7 @@ enum {
   OPT_PORT,
   OPT_SPIN,
   OPT_TICK,
+  OPT_BURST,
   OPT_CORES,
   OPT_P99,
   OPT_TIME,
@@ -130,6 +131,10 @@ static const struct argp_option options[] = {
   { "tick", OPT_TICK, "US", 0,
     "load, capacity: sleep this long after each burst of calls and answers, so that other programs "
     "on the core can run. The latency includes the sleep (default 0)",
+    0 },
+  { "burst", OPT_BURST, "N", 0,
+    "load: this many calls are due at the same moment, and the connections take them in turn "
+    "(default 1)",
     0 },
   { "ca", OPT_CA, "FILE", 0,
     "verify the server with this PEM certificate (default: only your own rpcnetd --dev is "
@@ -274,6 +279,8 @@ static void check_together(const struct bench_options *o, struct argp_state *sta
   if (o->tick_ns != 0 &&
       ((o->mode != BENCH_LOAD && o->mode != BENCH_CAPACITY) || o->library != BENCH_NO_LIBRARY))
     argp_error(state, "--tick goes with load and capacity, without --library or --cluster");
+  if (o->burst != 0 && (o->mode != BENCH_LOAD || o->library != BENCH_NO_LIBRARY))
+    argp_error(state, "--burst goes with load, without --library or --cluster");
   if (o->cue && o->mode == BENCH_CAPACITY)
     argp_error(state, "--cue does not go with capacity");
   if (o->beside_bytes != 0 && (o->mode == BENCH_HANDSHAKE || o->mode == BENCH_CAPACITY ||
@@ -440,6 +447,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     break;
   case OPT_TICK:
     o->tick_ns = (uint64_t)(number(state, "--tick", arg, 0, 1e5) * 1e3);
+    break;
+  case OPT_BURST:
+    o->burst = (uint32_t)number(state, "--burst", arg, 1, 1e6);
     break;
   case OPT_CA:
     o->ca_file = arg;

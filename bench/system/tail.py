@@ -1,0 +1,99 @@
+"""The parts of bench/run that show the tail of small calls beside other work. parts.py explains what a part is."""
+import ssl
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import partial
+from itertools import cycle
+from pathlib import Path
+from typing import Any
+
+from figures import Part, Round
+from loads import Load, rpcnet_bench
+from parts import Bench, Earlier, in_turn
+from servers import Node, sampled, variant
+
+SMALL = Load(outstanding=1024, rate=2000)
+OTHERS = {
+    "128 handshakes": Load(connections=128, kind="handshakes"),
+    "32 bulk clients": Load(32, 1, 100_000),
+    "32 bulk clients, 4 calls each": Load(32, 4, 100_000),
+    "1 MB calls": Load(1, 4, 1_000_000),
+}
+CROWD = 1000
+REST_S = 4  # longer than an lcore waits before it packs an idle connection
+SPINNING = {"lcores": {"idle": "spin"}}
+KINDS = variant(Node, sections=SPINNING), variant(Earlier, sections=SPINNING)
+
+
+@contextmanager
+def spinning(b: Bench) -> Iterator[list[Any]]:
+    """They all spin on one core, so they are stopped between their rounds."""
+    with b.servers(*KINDS) as servers:
+        try:
+            for server in servers:
+                server.node.freeze()
+            yield servers
+        finally:
+            for server in servers:
+                server.node.thaw()
+
+
+def client(b: Bench, server: Any, load: Load, seconds: float, *wrapper: str) -> list[str]:
+    return ["ip", "netns", "exec", "rnvsc", "taskset", "-c", "1", *wrapper, *rpcnet_bench(b.build, b.work, f"{server.addr}:8080", load, seconds)]
+
+
+def measure(server: Any, commands: list[list[str]], warmup_s: float, seconds: float, meanwhile: Callable[[], object] = lambda: None) -> Round:
+    """The latency is that of the first client, and the rate `other_per_s` that of the others."""
+    server.node.thaw()
+    try:
+        (small, *others), _, _ = sampled(commands, warmup_s, seconds, [], meanwhile=meanwhile)
+    finally:
+        server.node.freeze()
+    if small["calls"] == 0:
+        sys.exit(f"no small call was answered within {seconds:.1f} s")
+    return {**{key: small[key] for key in ("p50_us", "p90_us", "p99_us", "p999_us")}, "errors": sum(one["errors"] for one in (small, *others)),
+            **{"other_per_s": one["calls"] / seconds for one in others}}
+
+
+def with_others(b: Bench, server: Any, *others: Load) -> Round:
+    """The other clients share the core of the small one, and get only the time that it leaves."""
+    seconds = 2 * b.seconds
+    commands = [client(b, server, SMALL, seconds), *(client(b, server, load, seconds, "chrt", "--idle", "0") for load in others)]
+    return measure(server, commands, max(load.settle_s() for load in (SMALL, *others)), seconds)
+
+
+def with_reloads(b: Bench, server: Any, anchors: Path) -> Round:
+    """tls.ca is the system's bundle, whose certificates change their order at each reload."""
+    bundle, own = Path(ssl.get_default_verify_paths().cafile).read_bytes(), (b.work / "node.crt").read_bytes()
+    seconds, texts, reloads = 2 * b.seconds, cycle((own + bundle, bundle + own)), []
+
+    def reload() -> None:
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            anchors.write_bytes(next(texts))
+            reloads.append(server.node.ctl("reload"))
+
+    server.node.configure(tls={"ca": str(anchors)})
+    return {**measure(server, [client(b, server, SMALL, seconds)], SMALL.settle_s(), seconds, reload), "other_per_s": len(reloads) / seconds}
+
+
+def beside(b: Bench) -> Part:
+    """One spinning lcore on a veth answers 2,000 small calls a second."""
+    with spinning(b) as servers:
+        cases: dict[str, tuple[Load, ...]] = {"nothing": (), **{name: (load,) for name, load in OTHERS.items()}}
+        yield in_turn({name: {s.name: partial(with_others, b, s, *others) for s in servers} for name, others in cases.items()})
+        yield "changing anchors", {s.name: partial(with_reloads, b, s, b.work / f"{s.name}-anchors.crt") for s in servers}
+
+
+def at_once(b: Bench, server: Any, every_s: float) -> Round:
+    """Only the burst after REST_S counts."""
+    command = client(b, server, Load(CROWD, 1, rate=CROWD / every_s), 0.5)
+    return measure(server, [[*command, "--burst", str(CROWD)]], REST_S - 0.25, 0.5)
+
+
+def burst(b: Bench) -> Part:
+    """Each of 1,000 clients makes one call at the same moment."""
+    with spinning(b) as servers:
+        yield in_turn({name: {s.name: partial(at_once, b, s, every_s) for s in servers} for name, every_s in (("awake", 1), ("idle", REST_S))})
