@@ -205,25 +205,34 @@ static int refuse(struct span file, bool wants_key, char *why, size_t why_bytes)
 
 void rn_pem_free(STACK_OF(X509) * certs) { sk_X509_pop_free(certs, X509_free); }
 
+int rn_pem_next_cert(OSSL_LIB_CTX *library, const char **at, const char *end,
+                     STACK_OF(X509) * certs) {
+  struct span rest = { *at, end };
+  struct block b;
+  do {
+    if (!next_block(&rest, &b))
+      return RN_ERR_NOENT;
+  } while (!is_label(&b, PEM_STRING_X509) && !is_label(&b, PEM_STRING_X509_OLD));
+  *at = rest.at;
+  BIO *bio = bio_of(&b);
+  X509 *cert = X509_new_ex(library, NULL);
+  char passphrase[] = ""; /* or OpenSSL would ask the terminal for one */
+  const bool is_read =
+      bio != NULL && cert != NULL && PEM_read_bio_X509(bio, &cert, NULL, passphrase) != NULL;
+  BIO_free(bio);
+  ERR_clear_error();
+  if (is_read && sk_X509_push(certs, cert) > 0)
+    return RN_OK;
+  X509_free(cert);
+  return RN_ERR_INVAL;
+}
+
 /* False: the certificate after those in certs cannot be read. */
 static bool read_certs(OSSL_LIB_CTX *library, struct span rest, STACK_OF(X509) * certs) {
-  struct block b;
-  while (next_block(&rest, &b)) {
-    if (!is_label(&b, PEM_STRING_X509) && !is_label(&b, PEM_STRING_X509_OLD))
-      continue;
-    BIO *bio = bio_of(&b);
-    X509 *cert = X509_new_ex(library, NULL);
-    char passphrase[] = ""; /* or OpenSSL would ask the terminal for one */
-    const bool is_read =
-        bio != NULL && cert != NULL && PEM_read_bio_X509(bio, &cert, NULL, passphrase) != NULL;
-    BIO_free(bio);
-    ERR_clear_error();
-    if (!is_read || sk_X509_push(certs, cert) <= 0) {
-      X509_free(cert);
-      return false;
-    }
-  }
-  return true;
+  int err = RN_OK;
+  while (err == RN_OK)
+    err = rn_pem_next_cert(library, &rest.at, rest.end, certs);
+  return err == RN_ERR_NOENT;
 }
 
 int rn_pem_certs(char *bytes, size_t len, STACK_OF(X509) * *out, char *why, size_t why_bytes) {

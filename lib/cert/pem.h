@@ -29,6 +29,11 @@ char *rn_pem_text(const STACK_OF(X509) * certs, size_t *len);
  * are none, or one is damaged. */
 STACK_OF(X509) * rn_pem_of_text(OSSL_LIB_CTX *library, const char *text, size_t len);
 
+/* Adds the next certificate of such a text to certs, and moves *at behind it. RN_OK; RN_ERR_NOENT:
+ * the text has no more; RN_ERR_INVAL: it is damaged. */
+int rn_pem_next_cert(OSSL_LIB_CTX *library, const char **at, const char *end,
+                     STACK_OF(X509) * certs);
+
 /* RN_OK if the key is that of the first certificate; else RN_ERR_CONFIG, and why has the names. */
 int rn_pem_match(const STACK_OF(X509) * chain, const char *chain_name, const EVP_PKEY *key,
                  const char *key_name, char *why, size_t why_bytes);

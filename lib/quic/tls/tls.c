@@ -8,6 +8,7 @@
 #include <openssl/err.h>
 #include <openssl/x509.h>
 
+#include "cert/pem.h"
 #include "quic/crypto/aes.h"
 #include "quic/tls/library.h"
 #include "quic/tls/tls_pvt.h"
@@ -18,6 +19,8 @@
  * only P-256 get that, without another round trip. */
 #define DEFAULT_GROUPS "X25519:P-256:P-384:P-521"
 #define CHAIN_MAX      16
+#define FREED_AT_ONCE  4
+#define NO_ANCHORS     "CA: no certificate in PEM, or one that cannot be read"
 
 /* Where rn_quic_tls_new writes the text of an error. */
 struct err_out {
@@ -55,15 +58,17 @@ static int set_certificate(struct rn_quic_tls *t, SSL_CTX *ctx, STACK_OF(X509) *
   return ok ? RN_OK : invalid(e, "certificate: %s", openssl_reason());
 }
 
-static int set_anchors(SSL_CTX *ctx, STACK_OF(X509) * anchors, bool server) {
-  X509_STORE *store = SSL_CTX_get_cert_store(ctx);
-  for (int i = 0; i < sk_X509_num(anchors); i++) {
-    X509 *x = sk_X509_value(anchors, i);
-    if (X509_STORE_add_cert(store, x) != 1 || (server && SSL_CTX_add_client_CA(ctx, x) != 1))
+/* Makes the contexts of s trust its anchors from this index on. */
+static int trust_anchors(const struct rn_tls_set *s, int first) {
+  for (int i = first; i < sk_X509_num(s->anchors); i++) {
+    X509 *x = sk_X509_value(s->anchors, i);
+    if (s->client != NULL && X509_STORE_add_cert(SSL_CTX_get_cert_store(s->client), x) != 1)
+      return RN_ERR_CRYPTO;
+    if (s->server != NULL && (X509_STORE_add_cert(SSL_CTX_get_cert_store(s->server), x) != 1 ||
+                              SSL_CTX_add_client_CA(s->server, x) != 1))
       return RN_ERR_CRYPTO;
   }
-  /* A certificate in the store is trusted as it is, also one that no CA signed. */
-  return X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN) == 1 ? RN_OK : RN_ERR_CRYPTO;
+  return RN_OK;
 }
 
 /* Checks the names first, because OpenSSL skips those that it does not know. */
@@ -130,7 +135,16 @@ static int set_trust(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg
   const struct digest_part parts[] = { { cfg->ca_pem, cfg->ca_pem_bytes },
                                        { cfg->cert_pem, cfg->cert_pem_bytes },
                                        { cfg->peers, cfg->peer_count * sizeof(cfg->peers[0]) } };
-  return digest_of(t, parts, 3, s->trust) ? RN_OK : RN_ERR_CRYPTO;
+  const uint32_t numbers[] = { cfg->key, cfg->role, cfg->require_client_cert,
+                               cfg->session_tickets };
+  const char *suites = cfg->cipher_suites != NULL ? cfg->cipher_suites : DEFAULT_SUITES;
+  const char *groups = cfg->groups != NULL ? cfg->groups : DEFAULT_GROUPS;
+  const struct digest_part all[] = { { s->trust, sizeof(s->trust) },
+                                     { numbers, sizeof(numbers) },
+                                     { suites, strlen(suites) },
+                                     { groups, strlen(groups) } };
+  return digest_of(t, parts, 3, s->trust) && digest_of(t, all, 4, s->digest) ? RN_OK
+                                                                             : RN_ERR_CRYPTO;
 }
 
 static int set_tickets(struct rn_quic_tls *t, SSL_CTX *ctx, const struct rn_quic_tls_config *cfg,
@@ -153,14 +167,8 @@ static int set_tickets(struct rn_quic_tls *t, SSL_CTX *ctx, const struct rn_quic
   return err == RN_OK ? rn_ticket_install(t, ctx) : err;
 }
 
-struct certs {
-  STACK_OF(X509) * chain;
-  STACK_OF(X509) * anchors;
-};
-
 static int make_ctx(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
-                    const struct certs *certs, bool server, const struct err_out *e,
-                    SSL_CTX **out) {
+                    STACK_OF(X509) * chain, bool server, const struct err_out *e, SSL_CTX **out) {
   const char *groups = cfg->groups != NULL ? cfg->groups : DEFAULT_GROUPS;
   SSL_CTX *ctx = SSL_CTX_new_ex(t->lib, NULL, TLS_method());
   *out = ctx;
@@ -183,25 +191,29 @@ static int make_ctx(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
     return RN_ERR_CRYPTO;
 
   err = set_tickets(t, ctx, cfg, server);
-  if (err == RN_OK && certs->chain != NULL)
-    err = set_certificate(t, ctx, certs->chain, e);
-  if (err == RN_OK && certs->anchors != NULL)
-    err = set_anchors(ctx, certs->anchors, server);
+  if (err == RN_OK && chain != NULL)
+    err = set_certificate(t, ctx, chain, e);
+  if (err != RN_OK || cfg->ca_pem == NULL)
+    return err;
   const int required = server && cfg->require_client_cert ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
-  if (err == RN_OK && certs->anchors != NULL)
-    SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | required, NULL);
-  return err;
+  SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | required, NULL);
+  /* A certificate in the store is trusted as it is, also one that no CA signed. */
+  return X509_STORE_set_flags(SSL_CTX_get_cert_store(ctx), X509_V_FLAG_PARTIAL_CHAIN) == 1
+             ? RN_OK
+             : RN_ERR_CRYPTO;
 }
 
 static void set_free(struct rn_tls_set *s) {
   SSL_CTX_free(s->server);
   SSL_CTX_free(s->client);
   OPENSSL_free(s->peers);
+  rn_pem_free(s->anchors);
   *s = (struct rn_tls_set){ 0 };
 }
 
+/* Makes all of s but its digests and anchors. */
 static int fill_set(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
-                    struct certs *certs, const struct err_out *e, struct rn_tls_set *s) {
+                    const struct err_out *e, struct rn_tls_set *s) {
   if (cfg->require_client_cert && cfg->ca_pem == NULL)
     return invalid(e, "client certificates are required, but there is no CA to check them");
   if (cfg->peer_count > 0 && cfg->ca_pem == NULL)
@@ -210,35 +222,34 @@ static int fill_set(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
       (s->peers = OPENSSL_memdup(cfg->peers, cfg->peer_count * sizeof(s->peers[0]))) == NULL)
     return RN_ERR_CRYPTO;
   s->peer_count = cfg->peer_count;
-  if (cfg->cert_pem != NULL) {
-    certs->chain = rn_tls_library_certs(t->library, cfg->cert_pem, cfg->cert_pem_bytes);
-    if (certs->chain == NULL || sk_X509_num(certs->chain) > CHAIN_MAX)
-      return invalid(e, "certificate: no PEM chain of 1 to %d certificates", CHAIN_MAX);
-  }
-  if (cfg->ca_pem != NULL) {
-    certs->anchors = rn_tls_library_anchors(t->library, cfg->ca_pem, cfg->ca_pem_bytes);
-    if (certs->anchors == NULL)
-      return invalid(e, "CA: no certificate in PEM, or one that cannot be read");
-  }
-  s->signs = certs->chain != NULL;
+  STACK_OF(X509) *chain = rn_tls_library_certs(t->library, cfg->cert_pem, cfg->cert_pem_bytes);
+  int err = RN_OK;
+  if (cfg->cert_pem != NULL && (chain == NULL || sk_X509_num(chain) > CHAIN_MAX))
+    err = invalid(e, "certificate: no PEM chain of 1 to %d certificates", CHAIN_MAX);
+  s->signs = chain != NULL;
   s->tickets = cfg->session_tickets;
   s->key = cfg->key;
-  s->lifetime = rn_tls_lifetime_of(certs->chain);
-  int err = set_trust(t, cfg, s);
+  s->lifetime = rn_tls_lifetime_of(chain);
   if (err == RN_OK && cfg->role != RN_TLS_SERVER)
-    err = make_ctx(t, cfg, certs, false, e, &s->client);
+    err = make_ctx(t, cfg, chain, false, e, &s->client);
   if (err == RN_OK && cfg->role != RN_TLS_CLIENT && s->signs)
-    err = make_ctx(t, cfg, certs, true, e, &s->server);
+    err = make_ctx(t, cfg, chain, true, e, &s->server);
+  rn_pem_free(chain);
   return err;
 }
 
 /* After an error s is empty. */
 static int make_set(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
                     const struct err_out *e, struct rn_tls_set *s) {
-  struct certs certs = { 0 };
-  int err = fill_set(t, cfg, &certs, e, s);
-  sk_X509_pop_free(certs.chain, X509_free);
-  sk_X509_pop_free(certs.anchors, X509_free);
+  int err = set_trust(t, cfg, s);
+  if (err == RN_OK)
+    err = fill_set(t, cfg, e, s);
+  if (err == RN_OK && cfg->ca_pem != NULL) {
+    s->anchors = t->owns_library
+                     ? rn_tls_library_certs(t->library, cfg->ca_pem, cfg->ca_pem_bytes)
+                     : rn_tls_library_anchors(t->library, cfg->ca_pem, cfg->ca_pem_bytes);
+    err = s->anchors != NULL ? trust_anchors(s, 0) : invalid(e, NO_ANCHORS);
+  }
   if (err != RN_OK)
     set_free(s);
   return err;
@@ -301,6 +312,7 @@ void rn_quic_tls_free(struct rn_quic_tls *t) {
     return;
   set_free(&t->now);
   set_free(&t->next);
+  rn_pem_free(t->dropped);
   rn_kept_tickets_clear(&t->kept);
   rn_ticket_fini(&t->keys);
   if (t->owns_library)
@@ -308,24 +320,79 @@ void rn_quic_tls_free(struct rn_quic_tls *t) {
   OPENSSL_free(t);
 }
 
+static void forget_next(struct rn_quic_tls *t, const struct err_out *e) {
+  (void)invalid(e, "%s", "");
+  set_free(&t->next);
+  t->is_unchanged = false;
+  t->unread = NULL;
+  ERR_clear_error();
+}
+
 int rn_quic_tls_prepare(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg, char *err_text,
                         size_t err_text_bytes) {
   struct err_out e = { err_text, err_text_bytes };
-  (void)invalid(&e, "%s", "");
-  set_free(&t->next);
-  ERR_clear_error();
+  forget_next(t, &e);
   return explain(make_set(t, cfg, &e, &t->next), &e);
 }
 
+int rn_quic_tls_prepare_begin(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
+                              char *err_text, size_t err_text_bytes) {
+  struct err_out e = { err_text, err_text_bytes };
+  forget_next(t, &e);
+  int err = set_trust(t, cfg, &t->next);
+  t->is_unchanged = err == RN_OK && memcmp(t->next.digest, t->now.digest, RN_TLS_TRUST_BYTES) == 0;
+  if (t->is_unchanged)
+    return RN_OK;
+  if (err == RN_OK)
+    err = fill_set(t, cfg, &e, &t->next);
+  if (err == RN_OK && cfg->ca_pem != NULL && (t->next.anchors = sk_X509_new_null()) == NULL)
+    err = RN_ERR_CRYPTO;
+  if (err != RN_OK) {
+    set_free(&t->next);
+  } else if (cfg->ca_pem != NULL) {
+    t->unread = cfg->ca_pem;
+    t->unread_end = cfg->ca_pem + cfg->ca_pem_bytes;
+  }
+  return explain(err, &e);
+}
+
+int rn_quic_tls_prepare_step(struct rn_quic_tls *t, char *err_text, size_t err_text_bytes) {
+  struct err_out e = { err_text, err_text_bytes };
+  if (t->unread == NULL)
+    return RN_OK;
+  const int count = sk_X509_num(t->next.anchors);
+  int err = rn_pem_next_cert(t->lib, &t->unread, t->unread_end, t->next.anchors);
+  if (err == RN_OK && (err = trust_anchors(&t->next, count)) == RN_OK)
+    return RN_ERR_AGAIN;
+  t->unread = NULL;
+  if (err == RN_ERR_NOENT && count > 0)
+    return RN_OK;
+  set_free(&t->next);
+  return explain(err == RN_ERR_CRYPTO ? err : invalid(&e, NO_ANCHORS), &e);
+}
+
 int rn_quic_tls_use(struct rn_quic_tls *t) {
-  if (t->next.client == NULL && t->next.server == NULL)
+  if (t->is_unchanged)
+    return RN_OK;
+  if ((t->next.client == NULL && t->next.server == NULL) || t->unread != NULL)
     return RN_ERR_STATE;
   if (memcmp(t->now.trust, t->next.trust, sizeof(t->now.trust)) != 0)
     rn_kept_tickets_clear(&t->kept);
+  if (t->owns_library) { /* a client takes no steps, and so would keep them */
+    rn_pem_free(t->dropped);
+    t->dropped = t->now.anchors;
+    t->now.anchors = NULL;
+  }
   set_free(&t->now); /* connections hold references to it */
   t->now = t->next;
   t->next = (struct rn_tls_set){ 0 };
   return RN_OK;
+}
+
+bool rn_quic_tls_free_some(struct rn_quic_tls *t) {
+  for (int i = 0; i < FREED_AT_ONCE && sk_X509_num(t->dropped) > 0; i++)
+    X509_free(sk_X509_pop(t->dropped));
+  return sk_X509_num(t->dropped) > 0;
 }
 
 void rn_quic_tls_watch(struct rn_quic_tls *t,

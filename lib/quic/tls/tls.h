@@ -85,6 +85,16 @@ const char *rn_quic_tls_refused(const struct rn_quic_tls *t);
  * ticket_epoch, strike and library are ignored: t keeps its own. Errors as rn_quic_tls_new. */
 int rn_quic_tls_prepare(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg, char *err_text,
                         size_t err_text_bytes);
+/* The same in steps, because a system's trust anchors take tens of milliseconds to read. The
+ * first function prepares all else, and nothing if cfg has the settings in use. Each call of the
+ * second reads one anchor, and returns RN_ERR_AGAIN until all is ready. cfg->ca_pem has to last
+ * that long. */
+int rn_quic_tls_prepare_begin(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
+                              char *err_text, size_t err_text_bytes);
+int rn_quic_tls_prepare_step(struct rn_quic_tls *t, char *err_text, size_t err_text_bytes);
+/* Frees a few of the anchors that rn_quic_tls_use has replaced. False: no more are left. Without
+ * such calls, the next rn_quic_tls_use frees them. */
+bool rn_quic_tls_free_some(struct rn_quic_tls *t);
 /* From now on new connections use the settings of rn_quic_tls_prepare. Existing connections keep
  * the old settings, which are freed with the last of them. A client drops its tickets if its
  * certificate, trust anchors or servers have changed. RN_OK; RN_ERR_STATE: nothing is ready. */

@@ -61,13 +61,18 @@ struct rn_tls_set {
   uint32_t peer_count;
   /* A digest of all that a resumed handshake of a client does not check or show again. */
   uint8_t trust[RN_TLS_TRUST_BYTES];
+  uint8_t digest[RN_TLS_TRUST_BYTES]; /* of all that it was made of */
+  STACK_OF(X509) * anchors;           /* NULL: the peer is not verified */
 };
 
 struct rn_quic_tls {
   struct rn_tls_library *library;
   bool owns_library;
-  OSSL_LIB_CTX *lib;           /* its context */
-  struct rn_tls_set now, next; /* next: for rn_quic_tls_use */
+  OSSL_LIB_CTX *lib;               /* its context */
+  struct rn_tls_set now, next;     /* next: for rn_quic_tls_use */
+  bool is_unchanged;               /* next would equal now, and is empty */
+  const char *unread, *unread_end; /* the text of the anchors that next still lacks */
+  STACK_OF(X509) * dropped;        /* anchors that are no longer in use */
   struct rn_ticket_keys keys;
   struct rn_strike *strike;
   struct rn_kept_tickets kept; /* all were made with now.trust */

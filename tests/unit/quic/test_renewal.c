@@ -100,10 +100,46 @@ static void unusable_certificates_change_nothing(void **state) {
   two_free(&w);
 }
 
+/* Returns how many anchors it has read. */
+static int prepare_in_steps(struct rn_quic_tls *t, const char *anchors, int outcome) {
+  const struct rn_quic_tls_config cfg = { .ca_pem = anchors, .ca_pem_bytes = strlen(anchors) };
+  char err[200];
+  int count = 0, last;
+  assert_int_equal(rn_quic_tls_prepare_begin(t, &cfg, err, sizeof(err)), RN_OK);
+  for (; (last = rn_quic_tls_prepare_step(t, err, sizeof(err))) == RN_ERR_AGAIN; count++)
+    assert_int_equal(rn_quic_tls_use(t), RN_ERR_STATE);
+  assert_int_equal(last, outcome);
+  assert_int_equal(rn_quic_tls_use(t), outcome == RN_OK ? RN_OK : RN_ERR_STATE);
+  return count;
+}
+
+static void anchors_are_read_one_at_a_time_if_they_have_changed(void **state) {
+  (void)state;
+  struct two w;
+  two_make(&w);
+  assert_int_equal(prepare_in_steps(w.client, w.both, RN_OK), 0);
+  handshake_with(&w, 0);
+  assert_int_equal(prepare_in_steps(w.client, w.pem[1], RN_OK), 1);
+  assert_false(rn_quic_tls_free_some(w.client));
+  struct pair p = { .server_key = w.key[0] };
+  handshake_try(&p, w.client, w.server, "localhost");
+  assert_string_not_equal(rn_quic_tls_refused(w.client), "");
+  pair_end(&p);
+  assert_int_equal(prepare_in_steps(w.client, w.both, RN_OK), 2);
+  handshake_with(&w, 0);
+
+  w.both[strlen(w.both) - 100] = '\0';
+  assert_int_equal(prepare_in_steps(w.client, w.both, RN_ERR_INVAL), 1);
+  assert_int_equal(prepare_in_steps(w.client, "no certificate", RN_ERR_INVAL), 0);
+  handshake_with(&w, 0);
+  two_free(&w);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(a_new_certificate_is_for_new_connections),
     cmocka_unit_test(unusable_certificates_change_nothing),
+    cmocka_unit_test(anchors_are_read_one_at_a_time_if_they_have_changed),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
