@@ -180,13 +180,11 @@ static void handle(struct rn_lcore *lc, const struct rn_msg *m) {
     lc->stats.lcore.ring_corrupt++;
 }
 
-/* Handles at most one signature per turn, as with Initials. A signature resumes a handshake, which
- * costs as much as a hundred calls. */
 uint32_t rn_control_drain(struct rn_lcore *lc) {
   struct rn_msg m;
   uint32_t n = 0;
   m.type = RN_MSG_NONE;
-  for (; n < RN_LCORE_MESSAGES && m.type != RN_MSG_SIGN_RSP; n++) {
+  for (; n < RN_LCORE_MESSAGES; n++) {
     int err = rn_msg_pop(&lc->control.rx, RN_MSG_TO_LCORE, &m);
     if (err == RN_ERR_AGAIN)
       break;

@@ -1,6 +1,7 @@
 /* dataplane/lcore.c: the loop. */
 #include "dataplane/lcore.h"
 #include "quic/backlog.h"
+#include "quic/heavy/heavy.h"
 #include "rpc/forward/dial_port.h"
 #include "sys/clock.h"
 #include "sys/event.h"
@@ -49,6 +50,7 @@ static void publish(struct rn_lcore *lc) {
   rn_modules_publish(&lc->modules, &lc->stats);
   struct rn_stats_lcore *l = &lc->stats.lcore;
   l->poll_ns = l->idle_ns - l->yield_ns - l->sleep_ns;
+  l->turn_recent_max_ns = rn_turns_recent_ns(&lc->turns);
   l->wake_ns = rn_idle_wake_ns(&lc->idle);
   l->patience_ns = lc->idle.patience_ns;
   if (lc->dial != NULL)
@@ -206,9 +208,14 @@ static void sleep_lcore(struct rn_lcore *lc, uint64_t most_ns) {
   lc->stats.lcore.sleep_ns += slept;
 }
 
+static bool has_work_left(const struct rn_lcore *lc) {
+  return rn_link_waiting(lc->link) || rn_quic_tx_pending(lc->quic) ||
+         rn_quic_heavy_pending(lc->quic) || rn_lcore_settings_pending(&lc->settings);
+}
+
 /* How long the lcore may sleep; 0: not at all. A driver without a descriptor cannot wake it. */
 static uint64_t sleep_most_ns(const struct rn_lcore *lc) {
-  if (rn_link_waiting(lc->link) || rn_quic_tx_pending(lc->quic))
+  if (has_work_left(lc))
     return 0;
   if (rn_link_fd(lc->link) >= 0)
     return SLEEP_MAX_NS;
@@ -255,7 +262,7 @@ static void hand_over_core(struct rn_lcore *lc) {
 static void wait_for_tick(struct rn_lcore *lc, uint32_t frames, uint64_t took_ns) {
   const uint64_t before = lc->now_ns;
   const bool has_more = frames == FULL_BURST || frames >= RN_LINK_BURST / 2;
-  if (has_more || lc->gather.waits || rn_quic_tx_pending(lc->quic) || rn_link_waiting(lc->link))
+  if (has_more || lc->gather.waits || has_work_left(lc))
     return;
   const uint64_t ns = rn_tick_sleep_ns(&lc->tick, lc->topo->config.lcores.tick_ns, took_ns);
   if (ns == 0)
@@ -337,7 +344,7 @@ static size_t lcore_receive(struct rn_lcore *lc) {
   spent(lc, RN_TURN_QUIC, frames);
   if (n > 0 && lc->port->driver->sends_are_dear) {
     rn_gather_came(&lc->gather, lc->now_ns, lc->turns.mark_ns, dgrams[n - 1].len);
-    rn_gather_weigh(&lc->gather, dgrams, n);
+    rn_gather_weigh(&lc->gather, dgrams, rn_quic_has_small_calls(lc->quic) ? 0 : n);
   } else {
     rn_gather_none(&lc->gather, lc->now_ns);
   }
@@ -415,6 +422,16 @@ static bool sends_now(struct rn_lcore *lc) {
   return !lc->hands_over;
 }
 
+/* The responses of this turn have left. */
+static size_t do_heavy_work(struct rn_lcore *lc) {
+  size_t work = spent(lc, RN_TURN_QUIC, rn_quic_heavy_step(lc->quic, lc->now_ns));
+  if (rn_lcore_settings_pending(&lc->settings)) {
+    rn_lcore_settings_step(lc);
+    work += spent(lc, RN_TURN_CONTROL, 1);
+  }
+  return work;
+}
+
 /* True when there was work. */
 static bool lcore_turn(struct rn_lcore *lc) {
   rn_turns_begin(&lc->turns, lc->now_ns, lc->blind_ns);
@@ -426,8 +443,10 @@ static bool lcore_turn(struct rn_lcore *lc) {
   work += spent(lc, RN_TURN_CONTROL, rn_control_drain(lc));
   work += spent(lc, RN_TURN_MODULES, turn_modules(lc));
   work += spent(lc, RN_TURN_TIMERS, fire_timers(lc));
-  if (sends_now(lc))
+  if (sends_now(lc)) {
     work += lcore_send(lc, work);
+    work += do_heavy_work(lc);
+  }
   housekeeping(lc);
   return work > 0 || lc->hands_over;
 }
@@ -448,6 +467,7 @@ static void record_turn(struct rn_lcore *lc, uint64_t took_ns) {
   rn_stats_hist_add(lc->page, RN_HIST_turn_ns, took_ns, 1);
   if (took_ns > lc->stats.lcore.turn_max_ns)
     lc->stats.lcore.turn_max_ns = took_ns;
+  rn_turns_note(&lc->turns, took_ns);
   lc->blind_ns = 0;
   if (rn_turns_end(&lc->turns, lc->now_ns, took_ns))
     keep_turn(lc);

@@ -83,24 +83,64 @@ static void forget_next(struct rn_lcore_settings *s) {
   s->next = 0;
   s->got = s->bytes = 0;
   s->ready = false;
+  s->stage = RN_SETTINGS_NOTHING;
 }
 
-/* Makes TLS and the modules ready for the complete block. */
+/* Makes the modules ready for the complete block. The steps for TLS follow. */
 static int prepare(struct rn_lcore *lc, char *why, size_t why_bytes) {
-  const struct rn_lcore_settings *s = &lc->settings;
-  struct rn_settings next;
-  struct tls_names names;
-  int err = rn_settings_read(&lc->topo->config, s->block, s->bytes, &next, why, why_bytes);
+  struct rn_lcore_settings *s = &lc->settings;
+  int err = rn_settings_read(&lc->topo->config, s->block, s->bytes, &s->of_block, why, why_bytes);
   if (err == RN_OK)
-    err = rn_modules_prepare(&lc->modules, next.config, why, why_bytes);
-  if (err != RN_OK)
-    return err;
-  struct rn_quic_tls_config cfg = for_clients(lc, &next, &names);
-  err = rn_quic_tls_prepare(lc->tls, &cfg, why, why_bytes);
-  if (err != RN_OK || lc->peer_tls == NULL)
-    return err;
-  cfg = for_peers(lc, &next, &names);
-  return rn_quic_tls_prepare(lc->peer_tls, &cfg, why, why_bytes);
+    err = rn_modules_prepare(&lc->modules, s->of_block.config, why, why_bytes);
+  if (err == RN_OK)
+    s->stage = RN_SETTINGS_BEGIN_CLIENTS;
+  else
+    forget_next(s);
+  return err;
+}
+
+/* RN_OK: the stage is over; RN_ERR_AGAIN: it goes on. */
+static int prepare_tls(struct rn_lcore *lc, char *why, size_t why_bytes) {
+  const struct rn_lcore_settings *s = &lc->settings;
+  const bool is_for_peers = s->stage >= RN_SETTINGS_BEGIN_PEERS;
+  struct rn_quic_tls *tls = is_for_peers ? lc->peer_tls : lc->tls;
+  struct tls_names names;
+  if (tls == NULL)
+    return RN_OK;
+  if (s->stage == RN_SETTINGS_READ_CLIENTS || s->stage == RN_SETTINGS_READ_PEERS)
+    return rn_quic_tls_prepare_step(tls, why, why_bytes);
+  const struct rn_quic_tls_config cfg =
+      is_for_peers ? for_peers(lc, &s->of_block, &names) : for_clients(lc, &s->of_block, &names);
+  return rn_quic_tls_prepare_begin(tls, &cfg, why, why_bytes);
+}
+
+static void answer(struct rn_lcore *lc, struct rn_msg_settings_done done, const char *why) {
+  done.got = lc->settings.got;
+  rn_control_push(&lc->control, RN_MSG_SETTINGS_DONE, &done, why, strlen(why));
+}
+
+void rn_lcore_settings_step(struct rn_lcore *lc) {
+  struct rn_lcore_settings *s = &lc->settings;
+  if (s->frees) {
+    s->frees = rn_quic_tls_free_some(lc->tls) ||
+               (lc->peer_tls != NULL && rn_quic_tls_free_some(lc->peer_tls));
+    return;
+  }
+  char why[RN_MSG_SETTINGS_DONE_TAIL_MAX] = "";
+  const struct rn_msg_settings_done done = { .version = s->next,
+                                             .step = RN_MSG_SETTINGS_READ,
+                                             .status = prepare_tls(lc, why, sizeof(why)) };
+  if (done.status == RN_ERR_AGAIN)
+    return;
+  if (done.status == RN_OK && s->stage != RN_SETTINGS_READ_PEERS) {
+    s->stage++;
+    return;
+  }
+  s->stage = RN_SETTINGS_NOTHING;
+  s->ready = done.status == RN_OK;
+  if (!s->ready)
+    forget_next(s);
+  answer(lc, done, why);
 }
 
 /* Takes a piece. Pieces may come twice, or begin anew: the answer says how much is here. */
@@ -117,17 +157,11 @@ static int read_piece(struct rn_lcore *lc, const struct rn_msg *m, char *why, si
     s->next = p->version;
     s->bytes = p->bytes;
   }
-  if (p->offset != s->got || s->ready || m->tail_bytes > s->bytes - s->got)
+  if (p->offset != s->got || s->got == s->bytes || m->tail_bytes > s->bytes - s->got)
     return RN_OK;
   memcpy(s->block + s->got, m->tail, m->tail_bytes);
   s->got += m->tail_bytes;
-  if (s->got < s->bytes)
-    return RN_OK;
-  int err = prepare(lc, why, why_bytes);
-  s->ready = err == RN_OK;
-  if (err != RN_OK)
-    forget_next(s);
-  return err;
+  return s->got < s->bytes ? RN_OK : prepare(lc, why, why_bytes);
 }
 
 static int use(struct rn_lcore *lc, uint64_t version) {
@@ -143,6 +177,7 @@ static int use(struct rn_lcore *lc, uint64_t version) {
   rn_lcore_configure(lc, rn_settings_config(s->block));
   forget_next(s);
   s->version = version;
+  s->frees = true;
   return RN_OK;
 }
 
@@ -156,6 +191,7 @@ void rn_lcore_settings_take(struct rn_lcore *lc, const struct rn_msg *m) {
     done.status = read_piece(lc, m, why, sizeof(why));
   else if (p->step == RN_MSG_SETTINGS_USE)
     done.status = use(lc, p->version);
-  done.got = lc->settings.got;
-  rn_control_push(&lc->control, RN_MSG_SETTINGS_DONE, &done, why, strlen(why));
+  if (p->step != RN_MSG_SETTINGS_READ || done.status != RN_OK ||
+      lc->settings.stage == RN_SETTINGS_NOTHING)
+    answer(lc, done, why);
 }

@@ -4,6 +4,7 @@
 #include "sys/pages.h"
 #include "util/layout.h"
 #include "dataplane/quic_of.h"
+#include "quic/heavy/heavy.h"
 #include "quic/mtu.h"
 #include "sys/event.h"
 #include "sys/clock.h"
@@ -114,9 +115,11 @@ void rn_lcore_memory_trim(struct rn_lcore *lc) {
     each_block(lc, use_huge_pages);
 }
 
-/* With huge pages, the kernel would only fill the holes again. */
+/* With huge pages, the kernel would only fill the holes again. An lcore that spins is there for
+ * latency, and page faults would delay the next peak. */
 void rn_lcore_memory_tidy(struct rn_lcore *lc) {
-  if (!lc->topo->config.memory.transparent_hugepages)
+  const struct rn_config *cfg = &lc->topo->config;
+  if (!cfg->memory.transparent_hugepages && cfg->lcores.idle != RN_CONFIG_IDLE_SPIN)
     (void)rn_quic_give_back(lc->quic, rn_sys_give_back);
 }
 
@@ -217,6 +220,7 @@ static int make_quic(struct rn_lcore *lc, const struct rn_lcore_shared *shared) 
                               .app = lc,
                               .rand = fill_random };
   quic_config(lc, &p.limits, &p.config);
+  p.limits.heavy_bytes = RN_QUIC_HEAVY_BYTES;
   p.cid.lcore_idx = (uint8_t)lc->idx;
   if (p.cid.server_id == 0)
     p.cid.server_id = own_server_id(rn_link_if(lc->link));

@@ -8,6 +8,11 @@ void rn_turns_init(struct rn_turns *t, struct rn_turn_page *page) {
 }
 
 void rn_turns_tidy(struct rn_turns *t, uint64_t now_ns) {
+  if (now_ns - t->period_ns >= RN_TURNS_PERIOD_NS) {
+    t->period_ns = now_ns;
+    t->longest_before_ns = t->longest_ns;
+    t->longest_ns = 0;
+  }
   t->enough_ns = UINT64_MAX;
   for (uint32_t i = 0; i < RN_TURNS_KEPT; i++) {
     if (t->kept[i].took_ns > 0 && now_ns - t->kept[i].at_ns > RN_TURNS_FORGET_NS) {

@@ -12,14 +12,17 @@
 
 /* After this time a turn is forgotten, so that shorter ones can be seen. */
 #define RN_TURNS_FORGET_NS (3600 * UINT64_C(1000000000))
+#define RN_TURNS_PERIOD_NS (60 * UINT64_C(1000000000))
 
 struct rn_turns {
   struct rn_turn_page *page;
-  struct rn_turn turn; /* the turn in progress */
-  uint64_t mark_ns;    /* when its last part ended */
-  uint64_t inner_ns;   /* spent on handshakes since then */
-  uint64_t enough_ns;  /* only longer turns are kept */
-  uint32_t slot;       /* the entry of kept[] that the next long turn replaces */
+  struct rn_turn turn;                    /* the turn in progress */
+  uint64_t mark_ns;                       /* when its last part ended */
+  uint64_t inner_ns;                      /* spent on handshakes since then */
+  uint64_t enough_ns;                     /* only longer turns are kept */
+  uint32_t slot;                          /* the entry of kept[] that the next long turn replaces */
+  uint64_t period_ns;                     /* when this period began */
+  uint64_t longest_ns, longest_before_ns; /* of this period, and of the last one */
   struct {
     uint64_t at_ns, took_ns;
   } kept[RN_TURNS_KEPT];
@@ -53,6 +56,16 @@ static inline void rn_turns_handshake(struct rn_turns *t, uint64_t took_ns) {
  * Then complete t->turn, and call rn_turns_keep. */
 bool rn_turns_end(struct rn_turns *t, uint64_t now_ns, uint64_t took_ns);
 void rn_turns_keep(struct rn_turns *t);
+
+static inline void rn_turns_note(struct rn_turns *t, uint64_t took_ns) {
+  if (took_ns > t->longest_ns)
+    t->longest_ns = took_ns;
+}
+
+/* The most that rn_turns_note was told in this period and the last one. */
+static inline uint64_t rn_turns_recent_ns(const struct rn_turns *t) {
+  return t->longest_ns > t->longest_before_ns ? t->longest_ns : t->longest_before_ns;
+}
 
 /* A few times a second: forgets old turns. */
 void rn_turns_tidy(struct rn_turns *t, uint64_t now_ns);

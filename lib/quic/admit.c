@@ -18,9 +18,8 @@
  * new Initials are dropped before they cost anything. Forged handshakes never finish, and so earn
  * no such patience. While the signer is behind, the queue stands still, and Retry is on.
  *
- * Beginning a handshake costs as much as a hundred calls. So only one Initial is admitted per turn
- * of the lcore: a crowd of new clients slows only its own handshakes, not the calls of connected
- * clients. */
+ * Beginning a handshake costs as much as a hundred calls. So an Initial is a step of heavy work
+ * (heavy/heavy.h), and a turn of the owner admits at most one. */
 #include "quic/quirks/brief.h"
 #include "quic/quic_priv.h"
 
@@ -327,6 +326,14 @@ static struct rn_quic_conn *start_conn(struct rn_quic *q, const struct initial *
 
 /* ---- the queue ---- */
 
+/* An lcore would find nothing to do before the timer's next tick, and give its core away. */
+static void ask_for_step(struct rn_quic *q) {
+  if (q->heavy.heap != NULL)
+    q->heavy.is_initial_due = true;
+  else
+    rn_wheel_set(q->wheel, &q->admit_timer, clock_ns(q));
+}
+
 static bool is_too_long(const struct admit *a, const struct rn_dgram *d) {
   return d->len > (a->long_head - a->long_tail < LONG_PLACES ? LONG_BYTES : USUAL_BYTES);
 }
@@ -347,8 +354,8 @@ static bool enqueue(struct rn_quic *q, const struct rn_dgram *d, const struct in
   e->ecn = d->ecn;
   memcpy(d->len > USUAL_BYTES ? a->long_bytes[a->long_head++ % LONG_PLACES] : e->bytes, d->data,
          d->len);
-  if (!rn_timer_is_set(&q->admit_timer))
-    rn_wheel_set(q->wheel, &q->admit_timer, clock_ns(q));
+  if (admit_waiting(q) == 1)
+    ask_for_step(q);
   return true;
 }
 
@@ -403,18 +410,25 @@ static void admit_one(struct rn_quic *q, const struct admit_entry *e) {
     conn_read(c, &d, 1);
 }
 
-/* A timer fires once per turn of the lcore at most. */
-static void on_turn(struct rn_timer *t) {
-  struct rn_quic *q = RN_LIST_ENTRY(t, struct rn_quic, admit_timer);
+void admit_step(struct rn_quic *q) {
   struct admit *a = q->admit;
   if (signing_is_behind(q, a->entries[a->tail % RN_QUIC_ADMIT_QUEUE].prefix)) {
     a->suspicious_until_ns = clock_ns(q) + SUSPICION_NS;
-    rn_wheel_set(q->wheel, t, clock_ns(q) + SIGNER_NS);
+    rn_wheel_set(q->wheel, &q->admit_timer, clock_ns(q) + SIGNER_NS);
     return;
   }
   admit_one(q, &a->entries[a->tail++ % RN_QUIC_ADMIT_QUEUE]);
   if (a->tail != a->head)
-    rn_wheel_set(q->wheel, t, clock_ns(q));
+    ask_for_step(q);
   else /* only a backlog touches the later entries */
     a->head = a->tail = a->long_head = a->long_tail = 0;
+}
+
+/* A timer fires once per turn of the owner at most. */
+static void on_turn(struct rn_timer *t) {
+  struct rn_quic *q = RN_LIST_ENTRY(t, struct rn_quic, admit_timer);
+  if (q->heavy.heap != NULL)
+    ask_for_step(q);
+  else
+    admit_step(q);
 }

@@ -94,7 +94,8 @@ int rn_quic_check(const struct rn_quic *q) {
       return err;
   }
   RN_REQUIRE(rn_wheel_check(q->wheel) == RN_OK);
-  RN_REQUIRE((admit_waiting(q) > 0) == rn_timer_is_set(&q->admit_timer));
+  RN_REQUIRE((admit_waiting(q) > 0) == rn_timer_is_set(&q->admit_timer) + q->heavy.is_initial_due);
+  RN_REQUIRE(heavy_check(q) == RN_OK);
   RN_REQUIRE(epochs_check(q) == RN_OK);
   RN_REQUIRE(rn_list_empty(&q->credit_queue) || streams_are_short(q));
   RN_REQUIRE(check_shares(q) == RN_OK);

@@ -89,6 +89,7 @@ static struct rn_quic_conn *slot_take(struct rn_quic *q) {
   rn_list_init(&c->queue_node);
   rn_list_init(&c->opening_node);
   overdue_init(c);
+  heavy_conn_init(c);
   rn_list_init(&c->flights);
   rn_list_init(&c->complete);
   rn_list_init(&c->early_pieces);
@@ -483,6 +484,7 @@ static void conn_end(struct rn_quic_conn *c, enum conn_event ev, const struct rn
   while (!rn_list_empty(&c->streams))
     stream_free(RN_LIST_ENTRY(c->streams.next, struct rn_quic_stream, conn_node));
   brief_end(c);
+  heavy_conn_end(c);
   q->ev->conn_closed(q->app, c, why);
   rn_tls_conn_fini(&c->tls);
   ngtcp2_conn_del(ng);

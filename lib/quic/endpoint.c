@@ -21,7 +21,8 @@
 struct layout {
   size_t conns, replies, admit, epochs, retry, aead, heap, streams, segs, bulk_segs, initials,
       reset_tokens, stream_share, seg_share, bulk_share, heap_share, conn_share, opening_share,
-      queue_share, sign_share, prefix_of, brief, kept_tokens, plain, long_share, long_segs, total;
+      queue_share, sign_share, prefix_of, brief, kept_tokens, plain, long_share, long_segs, heavy,
+      total;
 };
 
 static uint32_t aead_count(const struct rn_quic_limits *lim) {
@@ -63,6 +64,7 @@ static struct layout layout_of(const struct rn_quic_limits *lim) {
   l.brief = rn_place(&at, brief_footprint(lim->streams));
   l.kept_tokens = rn_place(&at, newtoken_footprint(lim->conns));
   l.plain = rn_place(&at, RN_QUIC_PLAIN_BYTES);
+  l.heavy = rn_place(&at, heavy_footprint(lim->heavy_bytes));
   /* Last, so that its head shares a huge page with other parts. */
   l.long_segs = rn_place(&at, rn_slab_footprint(RN_QUIC_LONG_SEG_BYTES, seg_long_count(lim)));
   l.total = rn_round64(at);
@@ -193,6 +195,7 @@ int rn_quic_init(void *mem, const struct rn_quic_params *p, struct rn_quic **out
   rn_slab_init(base + l.long_segs, RN_QUIC_LONG_SEG_BYTES, seg_long_count(&q->lim), &q->long_segs);
   rn_heap_init(base + l.heap, p->limits.heap_bytes, &q->heap);
   make_shares(q, base, &l);
+  heavy_init(q, base + l.heavy);
   rn_list_init(&q->dirty);
   rn_list_init(&q->lingering);
   rn_list_init(&q->signing);
@@ -291,7 +294,8 @@ uint64_t rn_quic_fail_every(struct rn_quic *q, enum rn_quic_pool pool, uint32_t 
 }
 
 size_t rn_quic_give_back(struct rn_quic *q, void (*give_back)(void *mem, size_t n)) {
-  return rn_heap_give_back(q->heap, give_back) + rn_aead_pool_give_back(q->aead, give_back);
+  return rn_heap_give_back(q->heap, give_back) + rn_aead_pool_give_back(q->aead, give_back) +
+         heavy_give_back(q, give_back);
 }
 
 const struct rn_quic_stats *rn_quic_stats(const struct rn_quic *q) {

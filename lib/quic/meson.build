@@ -18,6 +18,7 @@ quic_sources = files(
   'endpoint.c',
   'aging/epochs.c', 'aging/lifetime.c', 'aging/renew.c',
   'glue.c',
+  'heavy/heavy.c',
   'crypto/hkdf.c',
   is_x86 ? 'crypto/imb.c' : 'crypto/ciphers_openssl.c',
   'inspect.c',

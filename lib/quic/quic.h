@@ -14,9 +14,9 @@
  * Memory: rn_quic_init reserves all of it, within rn_quic_limits. Anything that would exceed a
  * limit is refused and counted.
  *
- * Events are called from within rn_quic_rx, rn_quic_tx, rn_quic_sign_done, rn_quic_close_all and
- * timers. An event may call every rn_quic_stream_* and rn_quic_conn_* function, but not rx, tx,
- * connect, or fini. */
+ * Events are called from within rn_quic_rx, rn_quic_tx, rn_quic_sign_done, rn_quic_heavy_step,
+ * rn_quic_close_all and timers. An event may call every rn_quic_stream_* and rn_quic_conn_*
+ * function, but not rx, tx, connect, or fini. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -172,6 +172,7 @@ struct rn_quic_limits {
   uint32_t bulk_segs; /* send segments of 4 KiB for larger ones, >= 16 */
   uint32_t sign_jobs; /* handshakes waiting for a signature, 0..half_open */
   size_t heap_bytes;  /* for ngtcp2's objects, >= RN_QUIC_HEAP_BYTES_MIN */
+  size_t heavy_bytes; /* for queued work, which the owner then has to do: heavy/heavy.h; 0: none */
 };
 #define RN_QUIC_SEG_BYTES 256
 
@@ -200,6 +201,7 @@ struct rn_quic_config {
   /* Connections without streams are packed after this much silence (pack.c); 0: never. They then
    * take an eighth of the memory, and their next datagram takes some microseconds longer. */
   uint64_t pack_after_ns;
+  bool packs_if_short;           /* only while more than half of the heap is in use */
   uint64_t handshake_timeout_ns; /* > 0 */
   /* Of a handshake that waits for a signature; 0: as long as the handshake may take. */
   uint64_t sign_timeout_ns;
@@ -296,8 +298,8 @@ void rn_quic_fini(struct rn_quic *q);
 /* Takes n datagrams. Every one is handled or dropped with a reason counter. */
 void rn_quic_rx(struct rn_quic *q, uint64_t now_ns, const struct rn_dgram *d, size_t n);
 
-/* Writes what connections have to send, until nothing is left or the sink is full. Returns the
- * number of datagrams. */
+/* Writes what connections have to send, until nothing is left or the sink is full. While
+ * rn_quic_has_small_calls, it leaves most bulk for later calls. Returns the number of datagrams. */
 size_t rn_quic_tx(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_sink *sink);
 
 /* True when rn_quic_tx has something to do now. */

@@ -4,6 +4,7 @@
  *   aging/       what open connections outlive: epochs of the secret, and certificates
  *   rx.c         datagram -> connection, or a stateless answer
  *   admit.c      Initials that may start a connection
+ *   heavy/       handshakes and bulk that wait until small calls are answered
  *   conn.c       life of one connection; the only place that writes conn->state
  *   callbacks.c  callbacks that ngtcp2 calls
  *   check.c      checks all invariants
@@ -31,6 +32,7 @@
 #include "quic/liveness.h"
 #include "quic/backlog.h"
 #include "quic/crypto/aead.h"
+#include "quic/heavy/heavy.h"
 #include "quic/inspect.h"
 #include "quic/mtu.h"
 #include "quic/quic.h"
@@ -196,6 +198,7 @@ struct rn_quic_conn {
   uint32_t lead_bytes;   /* order.c: what overtaking streams have sent more than the others */
   struct rn_quic *q;
   struct rn_list dirty_node;
+  struct heavy_queue heavy;
   struct rn_list ready;   /* streams with bytes to send */
   struct rn_list blocked; /* streams that the connection's flow control stopped */
   struct rn_list starved; /* streams that their own flow control stopped */
@@ -341,6 +344,7 @@ struct rn_quic {
   ngtcp2_callbacks cb_server, cb_client;
 
   struct backlog backlog;
+  struct heavy heavy;
   uint64_t answered_ns; /* when any connection that we dialled last read a datagram */
   /* That connection. It may have ended since. */
   struct rn_quic_conn *answerer;
@@ -484,6 +488,8 @@ void conn_on_timer(struct rn_timer *t);
 void signing_begin(struct rn_quic_conn *c);
 /* c does not wait for a signature any more, for any reason. */
 void signing_end(struct rn_quic_conn *c);
+/* Gives TLS the signer's answer, if c still waits for one. */
+void signing_go_on(struct rn_quic_conn *c, int err, const uint8_t *sig, size_t bytes);
 bool signing_overdue(const struct rn_quic_conn *c);
 /* Whether the signer answers, but has no room for a request of this prefix. */
 bool signing_is_behind(const struct rn_quic *q, uint16_t prefix);
@@ -492,6 +498,8 @@ bool signing_is_behind(const struct rn_quic *q, uint16_t prefix);
  * one DCID. Returns how many it took: at least one, and fewer than n only if c has ended or cannot
  * be unpacked. */
 size_t conn_read(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n);
+/* Whether d has the path and the connection ID of `first`, and a short header like it. */
+bool rx_belongs_to(const struct rn_dgram *d, const struct rn_dgram *first);
 
 /* admit.c */
 #define INITIAL_QUEUED UINT32_MAX /* a datagram of this first flight waits for its turn */
@@ -504,6 +512,7 @@ void admit_early(struct rn_quic *q, const struct rn_dgram *d);
 /* Takes an Initial of no connection: drops it, answers it without state, or queues it.
  * follows: another datagram of the same first flight is queued already. */
 void admit_initial(struct rn_quic *q, const struct rn_dgram *d, bool follows);
+void admit_step(struct rn_quic *q); /* admits the first datagram of the queue */
 uint32_t admit_waiting(const struct rn_quic *q);
 /* The handshake of c is complete, but still counts as open. */
 void admit_finished(const struct rn_quic_conn *c);

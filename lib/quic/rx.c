@@ -138,8 +138,7 @@ static struct rx_item classify_long(struct rn_quic *q, const struct rn_dgram *d)
   return item;
 }
 
-/* Whether d has the path and the connection ID of `first`, and a short header like it. */
-static bool belongs_to(const struct rn_dgram *d, const struct rn_dgram *first) {
+inline bool rx_belongs_to(const struct rn_dgram *d, const struct rn_dgram *first) {
   return d->len > RN_CID_BYTES && (d->data[0] & 0x80) == 0 &&
          memcmp(d->data + 1, first->data + 1, RN_CID_BYTES) == 0 &&
          rn_path_eq(&d->path, &first->path);
@@ -152,7 +151,7 @@ static size_t classify(struct rn_quic *q, const struct rn_dgram *d, size_t n,
   for (size_t i = 0, first = 0; i < n; i++) {
     q->stats.rx_datagrams++;
     q->stats.rx_bytes += d[i].len;
-    if (i > 0 && items[count - 1].by_id && belongs_to(&d[i], &d[first]) && !q->steady_off) {
+    if (i > 0 && items[count - 1].by_id && rx_belongs_to(&d[i], &d[first]) && !q->steady_off) {
       items[count - 1].follows++;
       continue;
     }
@@ -242,6 +241,11 @@ size_t conn_read(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n) {
 /* For a long header of version 1: RFC 9000 section 17.2.3. */
 static bool is_0rtt(const struct rn_dgram *d) { return (d->data[0] & 0x30) == 0x10; }
 
+/* Spares the datagram of a small call the questions of heavy_takes. */
+static bool may_wait(const struct rn_quic_conn *c, size_t n) {
+  return n > 1 || c->heavy.bytes != 0 || c->state == CONN_HANDSHAKE;
+}
+
 /* Delivers the first of the n datagrams of a run, or more. Returns how many. */
 static size_t rx_deliver(struct rn_quic *q, const struct rx_item *it, const struct rn_dgram *d,
                          size_t n) {
@@ -251,7 +255,7 @@ static size_t rx_deliver(struct rn_quic *q, const struct rx_item *it, const stru
     /* An earlier datagram of the batch may have ended the connection, and its slot may have been
      * reused. */
     if (conn_is_alive(c))
-      return conn_read(c, d, n);
+      return may_wait(c, n) && heavy_takes(c, d, n) ? 1 : conn_read(c, d, n);
     if (c->state != CONN_FREE)
       conn_rx_closed(c);
     break;

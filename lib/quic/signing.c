@@ -91,6 +91,17 @@ static void go_on_signed(struct rn_quic_conn *c, void *arg) {
   conn_settle(c);
 }
 
+void signing_go_on(struct rn_quic_conn *c, int err, const uint8_t *sig, size_t bytes) {
+  if (!c->sign_pending)
+    return;
+  signing_end(c);
+  if (err != RN_OK)
+    c->q->stats.sign_failures++;
+  struct signature s = { .err = err, .bytes = sig, .len = bytes };
+  if (!contain_run(c, go_on_signed, &s))
+    conn_abandon(c);
+}
+
 void rn_quic_sign_done(struct rn_quic *q, uint64_t now_ns, uint64_t job, int err,
                        const uint8_t *sig, size_t sig_bytes) {
   rn_wheel_set_now(q->wheel, now_ns);
@@ -98,10 +109,6 @@ void rn_quic_sign_done(struct rn_quic *q, uint64_t now_ns, uint64_t job, int err
   if (c == NULL || !c->sign_pending)
     return;
   q->signer_alive_until_ns = now_ns + ALIVE_NS;
-  signing_end(c);
-  if (err != RN_OK)
-    q->stats.sign_failures++;
-  struct signature s = { .err = err, .bytes = sig, .len = sig_bytes };
-  if (!contain_run(c, go_on_signed, &s))
-    conn_abandon(c);
+  if (!heavy_takes_signature(c, err, sig, sig_bytes))
+    signing_go_on(c, err, sig, sig_bytes);
 }

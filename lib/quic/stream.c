@@ -122,6 +122,11 @@ static void mark_ready(struct rn_quic_stream *s) {
   struct rn_quic_conn *c = s->conn;
   if (!s->blocked && rn_list_empty(&s->ready_node)) {
     struct rn_list *place = order_place(s);
+    if (c->heavy.sends_bulk) { /* s may be small, so rn_quic_tx has to look again */
+      c->heavy.sends_bulk = false;
+      conn_leave_queue(c);
+      conn_mark_dirty(c);
+    }
     if (s->overtook && place == c->ready.next && brief_finish(s))
       return;
     rn_list_push_back(place, &s->ready_node);

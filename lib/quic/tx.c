@@ -282,37 +282,67 @@ static void visit_conn(struct rn_quic_conn *c, void *arg) {
   }
 }
 
+/* Lets c, which is the first of `queue`, send a burst. False: the sink is full. */
+static inline bool send_first(struct rn_quic_conn *c, struct rn_list *queue,
+                              const struct rn_quic_sink *sink, size_t *count) {
+  struct visit v = { .sink = sink, .sender = -1 };
+  if (c->broken && c->ng != NULL) {
+    conn_abandon(c);
+    return true;
+  }
+  if (!contain_run(c, visit_conn, &v)) {
+    if (v.reserved)
+      sink->commit(sink->ctx, &c->path, 0, 0);
+    conn_abandon(c);
+  }
+  *count += v.count;
+  if (!v.sink_full && !rn_list_empty(&c->dirty_node)) { /* more to send: behind the others */
+    conn_leave_queue(c);
+    rn_list_push_back(queue, &c->dirty_node);
+  }
+  return !v.sink_full;
+}
+
+static struct rn_quic_conn *first_of(const struct rn_list *queue) {
+  return RN_LIST_ENTRY(queue->next, struct rn_quic_conn, dirty_node);
+}
+
+static bool has_only_bulk(const struct rn_quic_conn *c) {
+  return c->frames == NULL && !rn_list_empty(&c->ready) && !c->close_wanted &&
+         order_unsent(RN_LIST_ENTRY(c->ready.next, struct rn_quic_stream, ready_node)) >
+             ORDER_LARGE_BYTES;
+}
+
 size_t rn_quic_tx(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_sink *sink) {
   rn_wheel_set_now(q->wheel, now_ns);
   size_t count = stateless_flush(q, sink);
   if (segwait_due(q))
     segwait_tell(q);
   pack_sooner(q);
+  struct rn_list *senders = &q->heavy.senders;
+  const bool is_bounded = rn_quic_has_small_calls(q);
+  if (!is_bounded)
+    rn_list_append(&q->dirty, senders);
   for (size_t visits = 0, fetched = 0; !rn_list_empty(&q->dirty); visits++) {
     if (visits == fetched && prefetch_pays(q))
       fetched += prefetch_for_tx(q);
-    struct rn_quic_conn *c = RN_LIST_ENTRY(q->dirty.next, struct rn_quic_conn, dirty_node);
-    struct visit v = { .sink = sink, .sender = -1 };
-    if (c->broken && c->ng != NULL) {
-      conn_abandon(c);
-      continue;
-    }
-    if (!contain_run(c, visit_conn, &v)) {
-      if (v.reserved)
-        sink->commit(sink->ctx, &c->path, 0, 0);
-      conn_abandon(c);
-    }
-    count += v.count;
-    if (v.sink_full)
-      break;
-    if (!rn_list_empty(&c->dirty_node)) { /* more to send: behind the others */
+    struct rn_quic_conn *c = first_of(&q->dirty);
+    c->heavy.sends_bulk = is_bounded && has_only_bulk(c);
+    if (c->heavy.sends_bulk) {
       conn_leave_queue(c);
-      rn_list_push_back(&q->dirty, &c->dirty_node);
+      rn_list_push_back(senders, &c->dirty_node);
+    } else if (!send_first(c, &q->dirty, sink, &count)) {
+      return count;
     }
+  }
+  for (const size_t most = count + HEAVY_SENT_DATAGRAMS; count < most && !rn_list_empty(senders);) {
+    if (!send_first(first_of(senders), senders, sink, &count))
+      break;
   }
   return count;
 }
 
 bool rn_quic_tx_pending(const struct rn_quic *q) {
-  return !rn_list_empty(&q->dirty) || q->reply_head != q->reply_tail || segwait_due(q);
+  return !rn_list_empty(&q->dirty) || !rn_list_empty(&q->heavy.senders) ||
+         q->reply_head != q->reply_tail || segwait_due(q);
 }

@@ -338,6 +338,8 @@ bool brief_finish(struct rn_quic_stream *s) {
   stream_sent_whole(s);
   if (s->rx_done)
     rn_list_push_back(&c->complete, &s->wait_node);
+  if (c->server)
+    heavy_note_small_call(&c->q->heavy, c, clock_ns(c->q));
   conn_mark_dirty(c);
   return true;
 }

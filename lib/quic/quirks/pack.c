@@ -475,6 +475,8 @@ uint64_t pack_watch(struct rn_quic_conn *c, uint64_t at_ns) {
   if (q->cfg.pack_after_ns == 0 || !c->confirmed || conn_streams(c) != 0 || q->qlog.conn == c)
     return at_ns;
   trim(c);
+  if (q->cfg.packs_if_short && !is_short(q))
+    return at_ns;
   /* A keep-alive has woken it, and no call is likely to follow. */
   const bool is_still_idle = c->woke_bytes == 1 + stream_bytes(c);
   const uint64_t now_ns = clock_ns(q),

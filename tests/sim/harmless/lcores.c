@@ -8,6 +8,7 @@
 #include "dataplane/lcore.h"
 #include "machine.h"
 #include "quic/backlog.h"
+#include "quic/heavy/heavy.h"
 #include "quic/tls/strike.h"
 #include "sys/channel.h"
 #include "sys/memfd.h"
@@ -136,6 +137,9 @@ static bool turn(struct rn_lcore *lc) {
     rn_quic_close_all(lc->quic, lc->now_ns, 0);
   if (rn_quic_tx_pending(lc->quic))
     work += rn_quic_tx(lc->quic, lc->now_ns, &machine_running->sink);
+  work += rn_quic_heavy_step(lc->quic, lc->now_ns);
+  for (; rn_lcore_settings_pending(&lc->settings); work++)
+    rn_lcore_settings_step(lc);
   if (work > 0 || rn_modules_sleep(&lc->modules, fds) < 0)
     return true;
   rn_modules_awake(&lc->modules, fds);

@@ -98,12 +98,26 @@ static void old_turns_make_room(void **state) {
   assert_true(turn(10 * US));
 }
 
+static void the_longest_turn_shows_for_one_to_two_minutes(void **state) {
+  (void)state;
+  rn_turns_tidy(&turns, now_ns);
+  rn_turns_note(&turns, 900 * US);
+  rn_turns_note(&turns, 20 * US);
+  rn_turns_tidy(&turns, now_ns + 60 * S);
+  rn_turns_note(&turns, 30 * US);
+  rn_turns_tidy(&turns, now_ns + 119 * S);
+  assert_int_equal(rn_turns_recent_ns(&turns), 900 * US);
+  rn_turns_tidy(&turns, now_ns + 120 * S);
+  assert_int_equal(rn_turns_recent_ns(&turns), 30 * US);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup(longest_turns_are_kept, setup),
     cmocka_unit_test_setup(time_goes_to_the_part_that_took_it, setup),
     cmocka_unit_test_setup(turns_do_not_mix, setup),
     cmocka_unit_test_setup(old_turns_make_room, setup),
+    cmocka_unit_test_setup(the_longest_turn_shows_for_one_to_two_minutes, setup),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -54,6 +54,21 @@ static void calls_work_after_each_pause(void **state) {
   assert_int_equal(w->client.closed + w->server.closed, 0);
 }
 
+static void an_endpoint_may_pack_only_when_its_heap_is_short(void **state) {
+  struct world *w = *state;
+  w->server.params.config.packs_if_short = true;
+  begin_idle(w, 0, 30000 * MS);
+  run_ms(w, 3 * PACK_MS, NULL);
+  assert_int_equal(packed(&w->server), 0);
+  struct rn_quic *q = w->server.q;
+  const uint64_t half = q->lim.heap_bytes / 2;
+  rn_share_add(q->heap_share, 1, half);
+  const struct rn_quic_sink none = { 0 }; /* an idle connection sends nothing */
+  rn_quic_tx(q, rn_quic_now(q), &none);
+  rn_share_give(q->heap_share, 1, half);
+  assert_int_equal(packed(&w->server), 1);
+}
+
 static void it_takes_one_small_block(void **state) {
   struct world *w = *state;
   begin_idle(w, 0, 30000 * MS);
@@ -226,6 +241,7 @@ static void an_address_in_a_peers_number_is_noticed(void **state) {
 int main(void) {
   const struct CMUnitTest tests[] = {
     PREPARED(calls_work_after_each_pause),
+    PREPARED(an_endpoint_may_pack_only_when_its_heap_is_short),
     PREPARED(it_takes_one_small_block),
     PREPARED(keys_and_paths_change_after_a_pause),
     PREPARED(the_idle_timeout_ends_both_ends),

@@ -39,6 +39,7 @@ static const struct limit {
     { "quic.ended_idle", "quic.key_limit", "quic.initial_limit" } },
   { "limits.half_open", RN_CHECK_SLOW, { "quic.drop_half_open", "quic.ended_half_open" } },
   { "limits.send_segments", RN_CHECK_SLOW, { "quic.seg_exhausted", "quic.ended_segs" } },
+  { "the queue of handshakes and bulk", RN_CHECK_SLOW, { "quic.drop_heavy" } },
   { "the queue of new clients", RN_CHECK_SLOW, { "quic.drop_admit_queue" } },
   { "limits.bulk_segments", RN_CHECK_NOTE, { "quic.bulk_limit" } },
   { "limits.handshakes_per_prefix", RN_CHECK_NOTE,
