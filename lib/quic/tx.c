@@ -63,7 +63,7 @@ struct visit {
   const struct rn_quic_sink *sink;
   size_t count;       /* datagrams written */
   bool reserved;      /* the sink waits for a commit */
-  bool sink_full;     /* the connection stays first in q->dirty */
+  bool sink_full;     /* the visit has ended for that */
   unsigned burst;     /* attempts to write a datagram */
   size_t brief_bytes; /* the last datagram's length, if it had frames of brief.c; else 0 */
   int64_t sender;     /* ID of the stream whose bytes ended a packet last; -1: none */
@@ -296,9 +296,11 @@ static inline bool send_first(struct rn_quic_conn *c, struct rn_list *queue,
     conn_abandon(c);
   }
   *count += v.count;
-  if (!v.sink_full && !rn_list_empty(&c->dirty_node)) { /* more to send: behind the others */
+  /* With more to send it goes behind the others, even if a slow link has cut its burst short. */
+  if ((!v.sink_full || v.count > 0) && !rn_list_empty(&c->dirty_node)) {
     conn_leave_queue(c);
     rn_list_push_back(queue, &c->dirty_node);
+    c->heavy.sends_bulk = queue != &c->q->dirty;
   }
   return !v.sink_full;
 }
@@ -323,6 +325,10 @@ size_t rn_quic_tx(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_sink 
   const bool is_bounded = rn_quic_has_small_calls(q);
   if (!is_bounded)
     rn_list_append(&q->dirty, senders);
+  const bool is_owed = q->heavy.is_bulk_owed && !rn_list_empty(senders);
+  q->heavy.is_bulk_owed = false;
+  if (is_owed && !send_first(first_of(senders), senders, sink, &count))
+    return count;
   for (size_t visits = 0, fetched = 0; !rn_list_empty(&q->dirty); visits++) {
     if (visits == fetched && prefetch_pays(q))
       fetched += prefetch_for_tx(q);
@@ -332,6 +338,7 @@ size_t rn_quic_tx(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_sink 
       conn_leave_queue(c);
       rn_list_push_back(senders, &c->dirty_node);
     } else if (!send_first(c, &q->dirty, sink, &count)) {
+      q->heavy.is_bulk_owed = true;
       return count;
     }
   }

@@ -50,6 +50,7 @@ struct heavy {
   bool is_initial_due;    /* admit.c has one for the next step */
   bool is_used, is_blank; /* the heap: since the last give_back; all its pages are given back */
   struct rn_list senders; /* by dirty_node: connections that have only bulk to send */
+  bool is_bulk_owed;      /* small messages have filled the sink, so bulk goes first next time */
   uint64_t small_until_ns;
   const struct rn_quic_conn *small_caller; /* the last one; it may have ended */
 };

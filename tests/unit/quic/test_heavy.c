@@ -27,6 +27,7 @@ static struct {
   struct rn_quic_conn *conns[CROWD];
   uint8_t buf[1500];
   uint64_t now_ns;
+  size_t link_frames, link_left; /* that the server's link takes in a turn; 0: any number */
   size_t most_sent, most_ready, most_bytes; /* by the server in one turn */
 } w;
 
@@ -51,7 +52,17 @@ static void commit(void *ctx, const struct rn_path *path, uint8_t ecn, size_t le
                                       .path = { .local = path->remote, .remote = path->local } };
 }
 
+static uint8_t *reserve_on_link(void *ctx, size_t cap) {
+  return w.link_frames == 0 || w.link_left > 0 ? reserve(ctx, cap) : NULL;
+}
+
+static void commit_on_link(void *ctx, const struct rn_path *path, uint8_t ecn, size_t len) {
+  w.link_left -= len > 0;
+  commit(ctx, path, ecn, len);
+}
+
 static const struct rn_quic_sink sink = { reserve, commit, NULL };
+static const struct rn_quic_sink server_link = { reserve_on_link, commit_on_link, NULL };
 
 static void receive(struct peer *p, struct wire *from) {
   struct rn_dgram burst[BURST];
@@ -83,7 +94,8 @@ static void turn(void) {
   client_turn(&w.others, &w.to_others);
   receive(&w.server, &w.to_server);
   assert_int_equal(w.server.ready, ready);
-  w.most_sent = larger(w.most_sent, rn_quic_tx(w.server.q, w.now_ns, &sink));
+  w.link_left = w.link_frames;
+  w.most_sent = larger(w.most_sent, rn_quic_tx(w.server.q, w.now_ns, &server_link));
   rn_quic_heavy_step(w.server.q, w.now_ns);
   w.most_ready = larger(w.most_ready, w.server.ready - ready);
   w.most_bytes = larger(w.most_bytes, w.server.bytes - bytes);
@@ -199,6 +211,21 @@ TEST(bulk_goes_on_in_pieces_under_a_flood_of_small_calls) {
   flood_until_bulk_is_done();
   assert_in_range(w.most_sent, HEAVY_SENT_DATAGRAMS, HEAVY_SENT_DATAGRAMS + 44 + 2 * CROWD);
   assert_true(stats()->heavy_steps > steps);
+  end();
+}
+
+TEST(small_responses_that_fill_the_link_do_not_starve_bulk) {
+  begin_with_crowd(RN_QUIC_HEAVY_BYTES);
+  small_call();
+  w.link_frames = 2;
+  call(w.conns[0], BULK_BYTES);
+  for (uint64_t i = 0, made = w.small.fins; w.others.fins == 0; i++) {
+    assert_true(i < 2000);
+    for (; made - w.small.fins < 60; made++)
+      call(w.small.conn, 1000);
+    turn();
+  }
+  assert_true(w.small.fins > 100);
   end();
 }
 
