@@ -70,10 +70,10 @@ class Bench:
         started = []
         try:
             for kind in kinds:
-                if (kind.program and not os.access(kind.program, os.X_OK)) or (kind is Earlier and not self.earlier):
+                if (kind.program and not os.access(kind.program, os.X_OK)) or (kind.name == Earlier.name and not self.earlier):
                     continue  # bench/run has said why
                 if kind not in self.made:
-                    self.made[kind] = kind(self.work, self.earlier if kind is Earlier else self.build, len(self.made))
+                    self.made[kind] = kind(self.work, self.earlier if kind.name == Earlier.name else self.build, len(self.made))
                 try:
                     self.made[kind].start()
                     started.append(self.made[kind])
