@@ -11,6 +11,7 @@
 #include <sys/param.h>
 
 #define ENDS_PER_TURN 32u
+#define UNSERVED_MOST 256u /* then a new method takes the place of one that is gone */
 #define HEALTH_PREFIX "grpc.health.v1.Health."
 
 static_assert(RN_ATTACH_METHODS_MAX < APPS_NUMBER_NONE, "app_method.numbers holds each");
@@ -189,12 +190,16 @@ static bool group_ok(const struct rn_msg_app_serve *s) {
          (s->group <= RN_ATTACH_GROUPS_MAX && s->places > 0);
 }
 
-/* If the table is full, ends the method that has been unserved longest, and has no calls. */
+/* Ends the method that has been unserved longest, and has no calls: any if the table is full, and
+ * one whose grace is over if many names of earlier deployments are known. */
 static void make_room(struct apps *a) {
   struct app_method *oldest = NULL;
-  for (uint32_t i = 0; i < APPS_METHODS && !has_free_method(a); i++) {
-    struct app_method *m = &a->all_methods[i];
-    if (m->wait.threads.count == 0 && m->calls == 0 &&
+  const bool is_full = a->methods_touched == APPS_METHODS;
+  if (!rn_list_empty(&a->free_methods) ||
+      (!is_full && a->methods_touched - a->stats.methods < UNSERVED_MOST))
+    return;
+  for (struct app_method *m = a->all_methods; m < a->all_methods + a->methods_touched; m++) {
+    if (m->wait.threads.count == 0 && m->calls == 0 && (is_full || m->state == METHOD_GONE) &&
         (oldest == NULL || m->gone_ns < oldest->gone_ns))
       oldest = m;
   }
