@@ -192,6 +192,11 @@ class Year(Stage):
         if any(self.history.code(order) == "OK" for order in last):
             yield from self.of_metrics(day, methods)
 
+    def rest(self, day: int) -> None:
+        """A blocking client gives memory back only in its next call."""
+        time.sleep(REST_S)
+        self.finish([self.order(caller, f"Job{day}.unary", period=day, items=("2a*1",)) for caller in self.callers])
+
     # ---- what is measured ----
 
     @staticmethod
@@ -263,8 +268,8 @@ def play(world: World, days: int, enforces: bool) -> None:
         for day in range(1, days + 1):
             for rule, seen in year.live(day):
                 found[rule].append(f"day {day}: {seen}")
-            if days > SETTLED_DAY and any(0 <= end - day < PEAK_DAYS for end in (SETTLED_DAY, days)):
-                time.sleep(REST_S)
+            if days > SETTLED_DAY and (day % 25 == 0 or any(0 <= end - day < PEAK_DAYS for end in (SETTLED_DAY, days))):
+                year.rest(day)
             samples[day] = year.use()
             has_progressed()
             if sum(map(len, found.values())) > HOPELESS:

@@ -1,5 +1,6 @@
 /* tests/system/scripted/caller.c: the caller that journal.py describes, in C. Each call has a
  * thread, and all share one blocking client. */
+#include <malloc.h>
 #include <pthread.h>
 #include <stdbool.h>
 
@@ -140,6 +141,9 @@ static void *obey(void *line) {
 int main(int argc, char **argv) {
   if (argc != 2 && argc != 4)
     return 2;
+  /* Tests judge the library's memory, so this program keeps none of its own payloads. */
+  mallopt(M_MMAP_THRESHOLD, 64 << 10);
+  mallopt(M_ARENA_MAX, 1);
   const struct rpcnet_client_options options = { RPCNET_SIZE(options), .server_name = "localhost",
                                                  .cert = argv[2],
                                                  .key = argc == 4 ? argv[3] : NULL };
