@@ -117,22 +117,26 @@ static bool digest_of(struct rn_quic_tls *t, const struct digest_part *parts, si
 /* A ticket of another node must not allow more here than a full handshake would. So the session
  * context covers the ALPN name, whether client certificates are required, and the CAs that may sign
  * them. */
-static int set_session_context(struct rn_quic_tls *t, SSL_CTX *ctx,
-                               const struct rn_quic_tls_config *cfg) {
-  uint8_t digest[32];
+static bool set_session_context(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
+                                struct rn_tls_set *s) {
   const uint8_t required = cfg->require_client_cert;
   const struct digest_part parts[] = { { &required, 1 },
                                        { t->alpn, t->alpn_bytes },
                                        { cfg->ca_pem, cfg->ca_pem_bytes } };
-  return digest_of(t, parts, 3, digest) &&
-                 SSL_CTX_set_session_id_context(ctx, digest, sizeof(digest)) == 1
-             ? RN_OK
-             : RN_ERR_CRYPTO;
+  return cfg->role == RN_TLS_CLIENT || cfg->cert_pem == NULL ||
+         digest_of(t, parts, 3, s->session_context);
 }
 
 static int set_trust(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
                      struct rn_tls_set *s) {
-  const struct digest_part parts[] = { { cfg->ca_pem, cfg->ca_pem_bytes },
+  if (!set_session_context(t, cfg, s))
+    return RN_ERR_CRYPTO;
+  /* A system's CAs take half a millisecond to hash, so a mere server does that only once. */
+  const struct digest_part cas =
+      cfg->role == RN_TLS_SERVER
+          ? (struct digest_part){ s->session_context, sizeof(s->session_context) }
+          : (struct digest_part){ cfg->ca_pem, cfg->ca_pem_bytes };
+  const struct digest_part parts[] = { cas,
                                        { cfg->cert_pem, cfg->cert_pem_bytes },
                                        { cfg->peers, cfg->peer_count * sizeof(cfg->peers[0]) } };
   const uint32_t numbers[] = { cfg->key, cfg->role, cfg->require_client_cert,
@@ -161,9 +165,7 @@ static int set_tickets(struct rn_quic_tls *t, SSL_CTX *ctx, const struct rn_quic
     return RN_OK;
   }
   SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF); /* the ticket has the whole session */
-  int err = set_session_context(t, ctx, cfg);
-  if (err == RN_OK)
-    err = rn_ticket_limit(ctx);
+  const int err = rn_ticket_limit(ctx);
   return err == RN_OK ? rn_ticket_install(t, ctx) : err;
 }
 
@@ -234,6 +236,10 @@ static int fill_set(struct rn_quic_tls *t, const struct rn_quic_tls_config *cfg,
     err = make_ctx(t, cfg, chain, false, e, &s->client);
   if (err == RN_OK && cfg->role != RN_TLS_CLIENT && s->signs)
     err = make_ctx(t, cfg, chain, true, e, &s->server);
+  if (err == RN_OK && s->server != NULL && s->tickets &&
+      SSL_CTX_set_session_id_context(s->server, s->session_context, sizeof(s->session_context)) !=
+          1)
+    err = RN_ERR_CRYPTO;
   rn_pem_free(chain);
   return err;
 }

@@ -61,8 +61,9 @@ struct rn_tls_set {
   uint32_t peer_count;
   /* A digest of all that a resumed handshake of a client does not check or show again. */
   uint8_t trust[RN_TLS_TRUST_BYTES];
-  uint8_t digest[RN_TLS_TRUST_BYTES]; /* of all that it was made of */
-  STACK_OF(X509) * anchors;           /* NULL: the peer is not verified */
+  uint8_t session_context[SSL_MAX_SID_CTX_LENGTH]; /* of the server's tickets */
+  uint8_t digest[RN_TLS_TRUST_BYTES];              /* of all that it was made of */
+  STACK_OF(X509) * anchors;                        /* NULL: the peer is not verified */
 };
 
 struct rn_quic_tls {
