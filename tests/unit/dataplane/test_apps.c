@@ -333,6 +333,37 @@ static void unserved_methods_end_one_per_turn(void **state) {
   assert_int_equal(left, 0);
 }
 
+static int begin_with_room(void **state) {
+  server_methods = 1024;
+  const int err = begin(state);
+  server_methods = 64;
+  return err;
+}
+
+static void deploy(uint32_t version, uint32_t methods) {
+  open_app(0);
+  for (uint32_t i = 0; i < methods; i++) {
+    char name[24];
+    snprintf(name, sizeof(name), "v%u.m%u", version, i);
+    serve_method(0, i, RN_ATTACH_UNARY, name, false, RN_OK);
+  }
+  assert_int_equal(close_app(0), 0);
+  turns(GRACE_MS + 50);
+}
+
+static void many_names_of_old_deployments_give_way(void **state) {
+  static const char gone[] =
+      "Stream error: Internal error: no application serves this method any more (apps.grace)";
+  (void)state;
+  deploy(0, 1);
+  deploy(1, 128);
+  deploy(2, 127);
+  expect_error("v0.m0", gone);
+  deploy(3, 1);
+  expect_error("v0.m0", "Stream error: Unknown method: v0.m0");
+  expect_error("v1.m0", gone);
+}
+
 static void a_forgotten_method_is_unknown_at_once(void **state) {
   static struct outcome o, other;
   (void)state;
@@ -512,6 +543,7 @@ int main(void) {
     T(a_new_control_process_ends_old_attachments),
     T(attachments_that_a_new_control_process_knows_go_on),
     T(unserved_methods_end_one_per_turn),
+    cmocka_unit_test_setup_teardown(many_names_of_old_deployments_give_way, begin_with_room, stop),
     T(a_forgotten_method_is_unknown_at_once),
     T(a_call_of_a_forgotten_method_ends_with_its_application),
     T(limits_of_a_method_change_at_once),

@@ -37,7 +37,8 @@ struct world {
 
 static struct world *w;
 static enum rn_quic_cc client_cc; /* for setup_with, like client_window */
-static uint64_t client_window;    /* of a stream; 0: large */
+static uint32_t server_methods = 64;
+static uint64_t client_window; /* of a stream; 0: large */
 
 /* ---- glue: stream events to the RPC layer ---- */
 
@@ -135,7 +136,7 @@ static int setup_with(uint32_t server_segs, uint32_t calls) {
 
   const struct rn_rpc_server_limits sl = { .calls = calls != 0 ? calls : 12000,
                                            .body_bytes = 64u << 20,
-                                           .methods = 64,
+                                           .methods = server_methods,
                                            .conns = w->server.params.limits.conns };
   const struct rn_rpc_server_config sc = { .max_request_bytes = 16u << 20,
                                            .max_item_bytes = 8u << 20,
