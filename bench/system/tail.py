@@ -42,7 +42,7 @@ def spinning(b: Bench) -> Iterator[list[Any]]:
                 server.node.thaw()
 
 
-def client(b: Bench, server: Any, load: Load, seconds: float, *wrapper: str) -> list[str]:
+def command_of(b: Bench, server: Any, load: Load, seconds: float, *wrapper: str) -> list[str]:
     return ["ip", "netns", "exec", "rnvsc", "taskset", "-c", "1", *wrapper, *rpcnet_bench(b.build, b.work, f"{server.addr}:8080", load, seconds)]
 
 
@@ -62,7 +62,7 @@ def measure(server: Any, commands: list[list[str]], warmup_s: float, seconds: fl
 def with_others(b: Bench, server: Any, *others: Load) -> Round:
     """The other clients share the core of the small one, and get only the time that it leaves."""
     seconds = 2 * b.seconds
-    commands = [client(b, server, SMALL, seconds), *(client(b, server, load, seconds, "chrt", "--idle", "0") for load in others)]
+    commands = [command_of(b, server, SMALL, seconds), *(command_of(b, server, load, seconds, "chrt", "--idle", "0") for load in others)]
     return measure(server, commands, max(load.settle_s() for load in (SMALL, *others)), seconds)
 
 
@@ -89,7 +89,7 @@ def with_reloads(b: Bench, server: Any, anchors: Path) -> Round:
     for name in "rpcnetd", "control":  # they read the bundle too, and would delay the client
         step_back(server.node.pids()[name])
     with ThreadPoolExecutor(1) as pool:
-        figures = measure(server, [client(b, server, SMALL, seconds)], SMALL.settle_s(), seconds, lambda: pool.submit(reload).result())
+        figures = measure(server, [command_of(b, server, SMALL, seconds)], SMALL.settle_s(), seconds, lambda: pool.submit(reload).result())
     return {**figures, "other_per_s": len(reloads) / seconds}
 
 
@@ -103,7 +103,7 @@ def beside(b: Bench) -> Part:
 
 def at_once(b: Bench, server: Any, every_s: float) -> Round:
     """Only the burst after REST_S counts."""
-    command = client(b, server, Load(CROWD, 1, rate=CROWD / every_s), 0.5)
+    command = command_of(b, server, Load(CROWD, 1, rate=CROWD / every_s), 0.5)
     return measure(server, [[*command, "--burst", str(CROWD)]], REST_S - 0.25, 0.5)
 
 

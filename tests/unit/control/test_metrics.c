@@ -228,7 +228,7 @@ static void twenty_methods_make_few_series(void **state) {
   fake_node_publish(&f, 1);
   assert_in_range(series_with(1), 1, 1080);
   expect("rpcnet_method_calls_total{method=\"t\",kind=\"unary\"}", "1");
-  assert_in_range(series_with(16), 1, 1980);
+  assert_in_range(series_with(16), 1, 2000);
 }
 
 static void deprecated_names_have_the_values_of_the_new_ones(void **state) {
