@@ -53,7 +53,7 @@ An *offered* load is an open loop, in which latency counts from the time at whic
 A **ratio** is rpcnet's figure divided by that of the best peer, in that peer's best configuration. For a time or a size, a ratio below 1 is better. A ratio is taken within each round if both sides have equally many, \
 so it can differ from the quotient of the medians. Its lowest and highest values are in parentheses. If that range includes 1, the two are **level**. {AT_SATURATION}
 
-Ratios depend on the machine, and can halve or double on another one. So compare figures only within a row, and [measure your own nodes](operations/tune.md#load-tests)."""
+Ratios depend on the machine, and can halve or double on other hardware. So compare figures only within a row, and [measure your own nodes](operations/tune.md#load-tests)."""
 
 
 def native_calls(r: Results) -> str:
