@@ -403,6 +403,17 @@ static error_t parse_library(int key, const char *arg, struct argp_state *state)
   return 0;
 }
 
+static error_t parse_schedule(int key, char *arg, struct argp_state *state) {
+  struct bench_options *o = state->input;
+  if (key == OPT_TICK)
+    o->tick_ns = (uint64_t)(number(state, "--tick", arg, 0, 1e5) * 1e3);
+  else if (key == OPT_BURST)
+    o->burst = (uint32_t)number(state, "--burst", arg, 1, 1e6);
+  else
+    return parse_library(key, arg, state);
+  return 0;
+}
+
 static error_t parse(int key, char *arg, struct argp_state *state) {
   struct bench_options *o = state->input;
   switch (key) {
@@ -445,12 +456,6 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
   case OPT_SPIN:
     o->spin_ns = (uint64_t)(number(state, "--spin", arg, 0, 1e6) * 1e3);
     break;
-  case OPT_TICK:
-    o->tick_ns = (uint64_t)(number(state, "--tick", arg, 0, 1e5) * 1e3);
-    break;
-  case OPT_BURST:
-    o->burst = (uint32_t)number(state, "--burst", arg, 1, 1e6);
-    break;
   case OPT_CA:
     o->ca_file = arg;
     break;
@@ -480,7 +485,7 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     settle_loss(o, state);
     break;
   default:
-    return parse_library(key, arg, state);
+    return parse_schedule(key, arg, state);
   }
   return 0;
 }
