@@ -77,7 +77,7 @@ struct rn_rpc_client {
 
 /* More than this in `bodies` is a peak. It is over after a time that is longer than most pauses of
  * an active client. */
-#define CLIENT_PEAK_BYTES (1u << 20)
+#define CLIENT_PEAK_BYTES (256u << 10)
 #define CLIENT_PEAK_NS    UINT64_C(3000000000)
 
 /* User pointer of streams whose call is over. */
