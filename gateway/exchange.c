@@ -77,11 +77,16 @@ static bool lend(struct rn_gw_exchange *x, size_t bytes) {
   return true;
 }
 
+static void leave_upstream(struct rn_gw_exchange *x) {
+  rn_gw_upstream_give(x->upstream);
+  x->upstream = NULL;
+}
+
 static void close_stream(struct rn_gw_exchange *x) {
   x->upstream->is_due = true;
   rpcnet_stream_close(x->stream);
   x->stream = NULL;
-  x->upstream = NULL;
+  leave_upstream(x);
 }
 
 void rn_gw_exchange_stop(struct rn_gw_exchange *x) {
@@ -322,7 +327,7 @@ static void note_end(struct rn_gw_exchange *x, const struct rpcnet_answer *a) {
 
 static void on_done(void *user, const struct rpcnet_answer *a) {
   struct rn_gw_exchange *x = user;
-  x->upstream = NULL;
+  leave_upstream(x);
   if (x->conn == NULL) {
     exchange_free(x);
     return;
@@ -366,7 +371,7 @@ void rn_gw_exchange_call(struct rn_gw_exchange *x, const char *method,
   x->call = rpcnet_client_start_with(x->upstream->client, method, params.data, params.len,
                                      &context.options, on_done, x);
   if (x->call == 0) {
-    x->upstream = NULL;
+    leave_upstream(x);
     rn_gw_fail_for_memory(x);
     return;
   }
@@ -446,7 +451,7 @@ static void open_stream(struct rn_gw_exchange *x) {
     enter(x, RN_GW_STREAM);
     return;
   }
-  x->upstream = NULL;
+  leave_upstream(x);
   rn_gw_fail_for_memory(x);
 }
 
@@ -596,7 +601,7 @@ void rn_gw_exchange_ask(struct rn_gw_exchange *x) {
   x->call = rpcnet_client_start_with(x->upstream->client, RN_DESCRIBE_METHOD, method,
                                      strlen(method), &o, on_done, x);
   if (x->call == 0) {
-    x->upstream = NULL;
+    leave_upstream(x);
     rn_gw_fail_for_memory(x);
   }
 }

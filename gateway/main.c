@@ -90,17 +90,26 @@ static void accept_some(struct gateway *g, const struct rn_gw_listener *from, ui
 
 /* ---- signals ---- */
 
-/* The loops' clients read their files by themselves. A trial tells whether they can. */
+/* Takes all new files, or none. */
 static void reload(struct gateway *g) {
   const struct rn_gw_options *o = &g->options;
+  struct rpcnet_client *clients[RN_GW_THREADS_MOST] = { 0 };
   struct rn_gw_tls tls;
   g->read_stamp = rn_gw_tls_stamp(o);
-  struct rpcnet_client *trial = rn_gw_tls_read(o, &g->tls, &tls) ? rn_gw_client_open(o) : NULL;
-  const bool good = trial != NULL;
-  rpcnet_client_close(trial);
+  bool good = rn_gw_tls_read(o, &g->tls, &tls);
+  for (size_t i = 0; good && i < o->threads; i++) {
+    clients[i] = rn_gw_client_open(o);
+    good = clients[i] != NULL;
+  }
+  for (size_t i = 0; i < o->threads; i++) {
+    if (good)
+      rn_gw_loop_order(g->loops[i],
+                       &(struct rn_gw_order){ .kind = RN_GW_ORDER_RELOAD, .client = clients[i] });
+    else
+      rpcnet_client_close(clients[i]);
+  }
   rn_gw_tls_free(good ? &g->tls : &tls);
   g->tls = good ? tls : g->tls;
-  (void)malloc_trim(0);
   g->retry_ns = good ? 0 : rn_sys_now_ns() + RETRY_NS;
   count(g, good ? RN_GW_RELOADS : RN_GW_RELOADS_FAILED);
   if (good)
