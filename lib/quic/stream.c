@@ -122,7 +122,8 @@ static void mark_ready(struct rn_quic_stream *s) {
   struct rn_quic_conn *c = s->conn;
   if (!s->blocked && rn_list_empty(&s->ready_node)) {
     struct rn_list *place = order_place(s);
-    if (c->heavy.sends_bulk) { /* s may be small, so rn_quic_tx has to look again */
+    /* Only a small message at the front is a reason for c to leave its place behind other bulk. */
+    if (c->heavy.sends_bulk && place == c->ready.next && order_unsent(s) <= ORDER_LARGE_BYTES) {
       c->heavy.sends_bulk = false;
       conn_leave_queue(c);
       conn_mark_dirty(c);

@@ -229,6 +229,24 @@ TEST(small_responses_that_fill_the_link_do_not_starve_bulk) {
   end();
 }
 
+TEST(new_large_responses_do_not_cost_a_connection_its_turn) {
+  begin_with_crowd(RN_QUIC_HEAVY_BYTES);
+  small_call();
+  call_with_bulk();
+  const struct rn_list *senders = &w.server.q->heavy.senders;
+  for (unsigned int i = 0; senders->next == senders->prev; i++) {
+    assert_true(i < 100);
+    turn();
+  }
+  struct rn_quic_conn *busy = RN_LIST_ENTRY(senders->next, struct rn_quic_conn, dirty_node);
+  const struct rn_list *behind = busy->dirty_node.next;
+  struct rn_quic_stream *s = stream_new(busy, 1 << 20, false);
+  static const uint8_t response[8000];
+  assert_int_equal(rn_quic_stream_write(s, response, sizeof(response), false), RN_OK);
+  assert_ptr_equal(busy->dirty_node.next, behind);
+  end();
+}
+
 TEST(bulk_alone_does_not_wait) {
   begin_with_crowd(RN_QUIC_HEAVY_BYTES);
   const uint64_t steps = stats()->heavy_steps;
