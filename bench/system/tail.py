@@ -56,7 +56,7 @@ def measure(server: Any, commands: list[list[str]], warmup_s: float, seconds: fl
     if small["calls"] == 0:
         sys.exit(f"no small call was answered within {seconds:.1f} s")
     return {**{key: small[key] for key in ("p50_us", "p90_us", "p99_us", "p999_us")}, "errors": sum(one["errors"] for one in (small, *others)),
-            **{"other_per_s": one["calls"] / seconds for one in others}}
+            "other_per_s": sum(one["calls"] for one in others) / seconds}
 
 
 def with_others(b: Bench, server: Any, *others: Load) -> Round:

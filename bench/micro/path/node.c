@@ -14,6 +14,7 @@
 #include "control/node/topo_of.h"
 #include "harness/peer.h"
 #include "quic/crypto/secret.h"
+#include "quic/heavy/heavy.h"
 #include "quic/tls/strike.h"
 #include "sys/clock.h"
 #include "util/layout.h"
@@ -208,7 +209,8 @@ struct node *node_new_director(uint32_t host_idx, const struct pki *pki, uint32_
 
 bool node_is_due(const struct node_lcore *l) {
   return l->has_news || lan_has_frames(l->node->host, l->lcore.idx) ||
-         rn_quic_tx_pending(l->lcore.quic) ||
+         rn_quic_tx_pending(l->lcore.quic) || rn_quic_heavy_pending(l->lcore.quic) ||
+         rn_lcore_settings_pending(&l->lcore.settings) ||
          rn_wheel_next_expiry(&l->lcore.wheel) <= machine_now_ns();
 }
 
