@@ -544,17 +544,15 @@ def workers_restart_in_turn(world):
             check(worker.stop() == 0, f"{worker.name} did not end by itself")
             worker.start()
             until(lambda: worker.total("rpc", "requests") > 0, timely(15),
-                  lambda: f"{worker.name} gets calls again:\n{worker.counters()[0]['gossip']}\n{worker.log()[-800:]}"
-                          f"{worker.ctl('members')}{first.ctl('members')}{first.ctl('workers', 'echo')}")
+                  lambda: f"{worker.name} gets calls again:\n{worker.counters()[0]['gossip']}\n{worker.log()[-800:]}{first.ctl('members')}")
         each_s = (time.monotonic() - began) / restarts
     steady.terminate()
     seen = json.loads(steady.communicate(timeout=PATIENCE_S)[0].splitlines()[-1])
     note(f"{total(load, 'calls') + seen['calls']} calls, {total(opened, 'calls')} connections, {restarts} restarts")
     why = {name: first.total("forward", name) for name in ("errors_no_worker", "errors_timeout", "errors_broken", "errors_begun", "errors_overload")}
     slow = 0 if TIMED else total(opened, "timeouts")  # a handshake has 10 s, whatever --timeout says, and a starved director needs longer
-    check(total(load + opened, "errors") == slow,
-          f"{total(load, 'errors')} calls ({total(load, 'timeouts')} timeouts) and {total(opened, 'errors')} handshakes ({total(opened, 'timeouts')} timeouts) failed; "
-          f"director: {why}")
+    failed = [(total(runs, "errors"), total(runs, "timeouts")) for runs in (load, opened)]
+    check(total(load + opened, "errors") == slow, f"errors and timeouts of calls and of handshakes: {failed}; director: {why}")
     lost = {name: seen[name] for name in ("failed", "resets", "closed_otherwise")}
     check(not any(lost.values()), f"a client's connection: {lost}")
     check(each_s <= timely(8), f"a restart takes {each_s:.1f} s")
