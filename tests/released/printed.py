@@ -123,7 +123,8 @@ class Scene:
     def metrics(self, released):
         """Some series appear only once the lcores have published the first call through the gateway."""
         self.gateway.wait_ready()
-        self.node.place.run("curl", "-sSf", "--noproxy", "*", "-H", "Content-Type: application/json", "-d", "1", f"http://{self.gateway.addr}/echo")
+        for method in "echo", "add":  # that is no request for add, so it gets a series of errors
+            self.node.place.run("curl", "-sS", "--noproxy", "*", "-H", "Content-Type: application/json", "-d", "1", f"http://{self.gateway.addr}/{method}")
         with contextlib.suppress(Failed):  # the caller says what is missing
             until(lambda: released <= self.series(), PATIENCE_S, "", 0.2)
         return self.series()
