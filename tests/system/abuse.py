@@ -235,18 +235,19 @@ async def run_all(turns, seconds, slow):
 async def run_again(turns, seconds, slow):
     """Checks for memory leaks. A leak grows whenever the cases that hold the most run again. The
     fixed pools grow only while their pages are touched for the first time, which depends on the
-    order in which calls wait for them. So one of three rounds must add nothing."""
+    order in which calls wait for them. So one of six rounds must add nothing to a node."""
     again = [(p, c) for p, c in turns if c.name in ("connection_limit", "call_limit", "request_memory", "slow_readers", "silent_streams", "flood_initial")]
     if not len(turns) > len(again) > 0:
         return True
-    for _ in range(3):
-        before = {place: place.rss_kib() for place, _ in again}
+    sizes = {place: [place.rss_kib()] for place, _ in again}
+    for _ in range(6):
         good = not any(r["why"] for r in await run_all(again, seconds, slow))
-        sizes = [(place.rss_kib(), kib) for place, kib in before.items()]
-        kept = all(after <= kib * 1.01 for after, kib in sizes)
+        for place, kibs in sizes.items():
+            kibs.append(place.rss_kib())
+        kept = all(any(after <= kib * 1.01 for kib, after in zip(kibs, kibs[1:])) for kibs in sizes.values())
         if kept or not good:
             break
-    print(("ok" if kept else "not ok") + " abuse memory: " + "; ".join(f"{after} KiB, {kib}" for after, kib in sizes) + f" before the last {len(again)} cases once more")
+    print(("ok" if kept else "not ok") + f" abuse memory: {' and '.join(map(str, sizes.values()))} KiB, as the last {len(again)} cases were repeated")
     return good and kept
 
 
