@@ -119,8 +119,10 @@ void rn_lcore_memory_trim(struct rn_lcore *lc) {
  * latency, and page faults would delay the next peak. */
 void rn_lcore_memory_tidy(struct rn_lcore *lc) {
   const struct rn_config *cfg = &lc->topo->config;
-  if (!cfg->memory.transparent_hugepages && cfg->lcores.idle != RN_CONFIG_IDLE_SPIN)
-    (void)rn_quic_give_back(lc->quic, rn_sys_give_back);
+  if (cfg->memory.transparent_hugepages || cfg->lcores.idle == RN_CONFIG_IDLE_SPIN)
+    return;
+  (void)rn_quic_give_back(lc->quic, rn_sys_give_back);
+  rn_rpc_server_tidy(lc->rpc, lc->now_ns, rn_sys_give_back);
 }
 
 /* ---- parts ---- */

@@ -81,6 +81,11 @@ void rn_rpc_server_on(struct rn_rpc_server *v, struct rn_quic *q) {
   rn_share_end_by(v->body_share, rn_quic_make_room_for_bytes, q);
 }
 
+void rn_rpc_server_tidy(struct rn_rpc_server *v, uint64_t now_ns,
+                        void (*give_back)(void *mem, size_t n)) {
+  rn_buddy_tidy(v->bodies, now_ns, give_back);
+}
+
 int rn_rpc_server_configure(struct rn_rpc_server *v, const struct rn_rpc_server_config *cfg) {
   if (!config_ok(cfg))
     return RN_ERR_INVAL;

@@ -88,6 +88,9 @@ int rn_rpc_server_init(void *mem, const struct rn_rpc_server_limits *lim,
 /* When calls or body_bytes run short, ends those connections of q that hold most of them. Without
  * this, no connection is ended. */
 void rn_rpc_server_on(struct rn_rpc_server *v, struct rn_quic *q);
+/* rn_buddy_tidy, for the memory of requests. */
+void rn_rpc_server_tidy(struct rn_rpc_server *v, uint64_t now_ns,
+                        void (*give_back)(void *mem, size_t n));
 /* New values hold for requests that come later. RN_OK or RN_ERR_INVAL. */
 int rn_rpc_server_configure(struct rn_rpc_server *v, const struct rn_rpc_server_config *cfg);
 /* Sets who may call what (access.h), for new calls. The rules are kept, not copied: call this again

@@ -21,6 +21,8 @@
 #define TAG_ORDER  0x1fu
 #define PAGE       ((uintptr_t)4096)
 #define GIVE_MOST  ((size_t)4 << 20) /* given back per call: the caller's other work waits */
+#define PEAK_BYTES ((size_t)256 << 10)
+#define PEAK_NS    UINT64_C(2000000000)
 
 struct rn_buddy {
   uint8_t *base;
@@ -28,7 +30,11 @@ struct rn_buddy {
   size_t block;  /* smallest, bytes */
   size_t blocks; /* of that size */
   size_t in_use;
-  size_t bare; /* bytes */
+  size_t bare;      /* bytes */
+  size_t top;       /* no block from this index on was ever taken */
+  bool has_peak;    /* since the last rn_buddy_tidy */
+  uint64_t tidy_ns; /* when the pages of the last peak go back */
+  size_t untidy;    /* the index below which that has still to happen */
   uint64_t failures;
   struct rn_refusals refusals;
   struct rn_list free[ORDERS];
@@ -112,6 +118,10 @@ void *rn_buddy_alloc(struct rn_buddy *b, size_t bytes, size_t *room) {
   }
   b->tags[idx] = (uint8_t)(TAG_TAKEN | want);
   b->in_use += b->block << want;
+  if (b->in_use > PEAK_BYTES)
+    b->has_peak = true;
+  if (b->top < idx + ((size_t)1 << want))
+    b->top = idx + ((size_t)1 << want);
   if (room != NULL)
     *room = b->block << want;
   return b->base + idx * b->block;
@@ -186,6 +196,28 @@ void rn_buddy_give_back_all(struct rn_buddy *b, void (*give_back)(void *mem, siz
         break;
       (void)give_pages(b, idx, give_back);
     }
+  }
+}
+
+/* Goes by address, because merging forgets which blocks were bare. */
+void rn_buddy_tidy(struct rn_buddy *b, uint64_t now_ns, void (*give_back)(void *mem, size_t n)) {
+  if (b->has_peak) {
+    b->has_peak = false;
+    b->tidy_ns = now_ns + PEAK_NS;
+    b->untidy = b->top;
+  }
+  const size_t step = GIVE_MOST / b->block, least = b->untidy > step ? b->untidy - step : 0;
+  while (now_ns >= b->tidy_ns && b->untidy > least) {
+    size_t idx = b->untidy - 1;
+    while (b->tags[idx] == TAG_INSIDE)
+      idx &= idx - 1;
+    const uintptr_t to = (uintptr_t)node_of(b, b->untidy) / PAGE * PAGE;
+    b->untidy = idx > least ? idx : least;
+    const uintptr_t past_node = (uintptr_t)(node_of(b, idx) + 1) + PAGE - 1,
+                    begin = (uintptr_t)node_of(b, b->untidy),
+                    from = (begin > past_node ? begin : past_node) / PAGE * PAGE;
+    if ((b->tags[idx] & (TAG_FREE | TAG_BARE)) == TAG_FREE && from < to)
+      give_back((void *)from, to - from);
   }
 }
 

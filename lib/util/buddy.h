@@ -26,6 +26,9 @@ void rn_buddy_free(struct rn_buddy *b, void *ptr);
 size_t rn_buddy_give_back(struct rn_buddy *b, size_t keep, void (*give_back)(void *mem, size_t n));
 /* The same for all of them at once, for a caller that can afford the time. */
 void rn_buddy_give_back_all(struct rn_buddy *b, void (*give_back)(void *mem, size_t n));
+/* Call this several times a second. Gives all free pages back, in such steps, once no block was
+ * taken for 2 s while more than 256 KiB were in use. */
+void rn_buddy_tidy(struct rn_buddy *b, uint64_t now_ns, void (*give_back)(void *mem, size_t n));
 
 size_t rn_buddy_in_use(const struct rn_buddy *b); /* bytes, rounded up to blocks */
 uint64_t rn_buddy_failures(const struct rn_buddy *b);

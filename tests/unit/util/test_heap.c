@@ -165,12 +165,44 @@ static void unused_pages_are_given_back_once(void **state) {
   free(mem);
 }
 
+static void pages_go_back_when_a_peak_is_over(void **state) {
+  (void)state;
+  enum { MIB = 1 << 20, REGION = 64 * MIB, TICK_NS = 200000000 };
+  void *mem = aligned_alloc(64, rn_buddy_footprint(REGION, 512));
+  struct rn_buddy *b;
+  uint64_t now_ns = 0;
+  assert_int_equal(rn_buddy_init(mem, REGION, 512, &b), RN_OK);
+  given = 0;
+  for (int tick = 0; tick < 100; tick++) { /* small blocks, and then a large one each second */
+    rn_buddy_free(b, rn_buddy_alloc(b, tick >= 50 && tick % 5 == 4 ? 8 * MIB : 1000, NULL));
+    rn_buddy_tidy(b, now_ns += TICK_NS, give_back);
+  }
+  assert_int_equal(given, 0);
+  uint8_t *gone = rn_buddy_alloc(b, MIB, NULL),
+          *kept = memset(rn_buddy_alloc(b, 70000, NULL), 7, 70000);
+  rn_buddy_free(b, gone);
+  for (int tick = 0; tick < 100; tick++) {
+    const size_t before = given;
+    rn_buddy_free(b, rn_buddy_alloc(b, 1000, NULL));
+    rn_buddy_tidy(b, now_ns += TICK_NS, give_back);
+    assert_in_range(given - before, 0, tick < 15 ? 4 * MIB + 4096 : 0);
+  }
+  assert_in_range(given, 7 * MIB, 8 * MIB);
+  for (int k = 0; k < 70000; k++)
+    assert_int_equal(kept[k], 7);
+  rn_buddy_free(b, kept);
+  assert_int_equal(rn_buddy_check(b), RN_OK);
+  assert_non_null(rn_buddy_alloc(b, REGION, NULL));
+  free(mem);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(allocations_keep_their_bytes),
     cmocka_unit_test(heap_refuses_past_its_region),
     cmocka_unit_test(buddy_splits_and_merges),
     cmocka_unit_test(unused_pages_are_given_back_once),
+    cmocka_unit_test(pages_go_back_when_a_peak_is_over),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
 }
