@@ -77,16 +77,11 @@ static bool lend(struct rn_gw_exchange *x, size_t bytes) {
   return true;
 }
 
-static void leave_upstream(struct rn_gw_exchange *x) {
-  rn_gw_upstream_give(x->upstream);
-  x->upstream = NULL;
-}
-
 static void close_stream(struct rn_gw_exchange *x) {
   x->upstream->is_due = true;
   rpcnet_stream_close(x->stream);
   x->stream = NULL;
-  leave_upstream(x);
+  x->upstream = NULL;
 }
 
 void rn_gw_exchange_stop(struct rn_gw_exchange *x) {
@@ -327,7 +322,7 @@ static void note_end(struct rn_gw_exchange *x, const struct rpcnet_answer *a) {
 
 static void on_done(void *user, const struct rpcnet_answer *a) {
   struct rn_gw_exchange *x = user;
-  leave_upstream(x);
+  x->upstream = NULL;
   if (x->conn == NULL) {
     exchange_free(x);
     return;
@@ -371,7 +366,7 @@ void rn_gw_exchange_call(struct rn_gw_exchange *x, const char *method,
   x->call = rpcnet_client_start_with(x->upstream->client, method, params.data, params.len,
                                      &context.options, on_done, x);
   if (x->call == 0) {
-    leave_upstream(x);
+    x->upstream = NULL;
     rn_gw_fail_for_memory(x);
     return;
   }
@@ -451,7 +446,7 @@ static void open_stream(struct rn_gw_exchange *x) {
     enter(x, RN_GW_STREAM);
     return;
   }
-  leave_upstream(x);
+  x->upstream = NULL;
   rn_gw_fail_for_memory(x);
 }
 
@@ -601,7 +596,7 @@ void rn_gw_exchange_ask(struct rn_gw_exchange *x) {
   x->call = rpcnet_client_start_with(x->upstream->client, RN_DESCRIBE_METHOD, method,
                                      strlen(method), &o, on_done, x);
   if (x->call == 0) {
-    leave_upstream(x);
+    x->upstream = NULL;
     rn_gw_fail_for_memory(x);
   }
 }

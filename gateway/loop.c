@@ -109,6 +109,11 @@ void rn_gw_loop_order(struct rn_gw_loop *l, const struct rn_gw_order *order) {
   RN_ASSERT(written == sizeof(*order)); /* the pipe blocks, and no signal has a handler */
 }
 
+static void reconnect(struct rn_gw_loop *l) {
+  rpcnet_client_reconnect(rn_gw_upstream_take(l)->client);
+  rn_gw_watch_close(l); /* it would keep the old connection */
+}
+
 static void on_orders(struct rn_gw_watch *w, uint32_t events) {
   struct rn_gw_loop *l = RN_LIST_ENTRY(w, struct rn_gw_loop, order_watch);
   struct rn_gw_order orders[ORDERS];
@@ -119,12 +124,10 @@ static void on_orders(struct rn_gw_watch *w, uint32_t events) {
       rn_gw_drain_stay(l, orders[i].cells);
     else if (orders[i].kind == RN_GW_ORDER_DRAIN)
       rn_gw_drain_finish(l);
-    else if (orders[i].kind != RN_GW_ORDER_RELOAD)
-      admit(l, &orders[i]);
-    else if (rn_gw_upstream_add(l, orders[i].client))
-      rn_gw_watch_close(l); /* it would keep the old client */
+    else if (orders[i].kind == RN_GW_ORDER_RELOAD)
+      reconnect(l);
     else
-      rn_gw_count(l, RN_GW_RELOADS_FAILED);
+      admit(l, &orders[i]);
   }
 }
 
@@ -193,7 +196,7 @@ static void trim(struct rn_gw_loop *l) {
  * call waits for one tick at most. True: the server has sent something, and the tick goes on. */
 static bool await_server(struct rn_gw_loop *l) {
   const uint64_t now_ns = l->tick_end_ns != 0 ? rn_sys_now_ns() : 0;
-  struct rn_gw_upstream *u = RN_LIST_ENTRY(l->upstreams.next, struct rn_gw_upstream, node);
+  struct rn_gw_upstream *u = &l->upstream;
   if (now_ns + RN_TICK_LEAST_NS <= l->tick_end_ns && wait_ms(l) != 0 &&
       ppoll(&(struct pollfd){ .fd = u->fd, .events = POLLIN }, 1,
             &(struct timespec){ .tv_nsec = (long)(l->tick_end_ns - now_ns) }, NULL) > 0) {
@@ -227,7 +230,7 @@ static void turn(struct rn_gw_loop *l) {
   if (!ticks)
     begin_tick(l, exchanges);
   (void)rn_wheel_fire(&l->wheel, rn_gw_now(l));
-  rn_gw_upstreams_drive(l);
+  rn_gw_upstream_drive(l);
   (void)run_exchanges(l);
   write_conns(l);
   while (!rn_list_empty(&l->doomed))
@@ -248,7 +251,7 @@ void *rn_gw_loop_run(void *loop) {
     turn(l);
   RN_ASSERT(l->memory->used == 0 && l->calls->used == 0);
   rn_gw_watch_close(l);
-  rn_gw_upstreams_close(l);
+  rpcnet_client_close(l->upstream.client);
   rn_sys_event_ring(l->ended);
   return NULL;
 }
@@ -284,7 +287,7 @@ static bool set_up(struct rn_gw_loop *l, struct rpcnet_client *client) {
     return false;
   for (; l->free_count < slots; l->free_count++)
     l->free_slots[l->free_count] = slots - 1 - l->free_count;
-  return rn_gw_upstream_add(l, client);
+  return rn_gw_upstream_init(l, client);
 }
 
 struct rn_gw_loop *rn_gw_loop_new(const struct rn_gw_options *o, struct rn_gw_metrics *all,
@@ -299,8 +302,8 @@ struct rn_gw_loop *rn_gw_loop_new(const struct rn_gw_options *o, struct rn_gw_me
   l->order_watch.on_event = on_orders;
   rn_wheel_init(&l->wheel, rn_sys_now_ns());
   rn_timer_init(&l->peak_timer, on_peak_over);
-  struct rn_list *const lists[] = { &l->conns,    &l->dirty,     &l->doomed,
-                                    &l->runnable, &l->upstreams, &l->uploads.held };
+  struct rn_list *const lists[] = { &l->conns, &l->dirty, &l->doomed, &l->runnable,
+                                    &l->uploads.held };
   for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
     rn_list_init(lists[i]);
   rn_gw_catalog_init(&l->catalog);

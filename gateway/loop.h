@@ -29,7 +29,6 @@
 #define RN_GW_HOST_CELLS   4096u
 
 struct rn_gw_conn;
-struct rn_gw_upstream;
 
 #define RN_GW_MAPPED_FROM  (1 << 20) /* larger buffers go back to the kernel when they are freed */
 #define RN_GW_TRIMMED_FROM (8 << 20) /* so does the free top of a heap */
@@ -51,8 +50,14 @@ struct rn_gw_order {
   int fd;                        /* SERVE, MONITOR: a connection */
   struct rn_addr peer;           /* its other end */
   SSL *ssl;                      /* SERVE; may be NULL */
-  struct rpcnet_client *client;  /* RELOAD: for later calls */
   struct rn_horizon_cell *cells; /* STAY */
+};
+
+struct rn_gw_upstream {
+  struct rn_gw_watch watch;
+  struct rpcnet_client *client;
+  int fd;      /* of the client */
+  bool is_due; /* rpcnet_client_process has work */
 };
 
 struct rn_gw_loop {
@@ -83,7 +88,7 @@ struct rn_gw_loop {
 
   struct rn_list conns, dirty, doomed; /* connections */
   struct rn_list runnable;             /* exchanges */
-  struct rn_list upstreams;            /* the first one gets new calls */
+  struct rn_gw_upstream upstream;
   struct rn_gw_catalog catalog;
   struct rn_gw_uploads uploads;
   struct rn_gw_budget budget;

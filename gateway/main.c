@@ -90,26 +90,24 @@ static void accept_some(struct gateway *g, const struct rn_gw_listener *from, ui
 
 /* ---- signals ---- */
 
-/* Takes all new files, or none. */
+static void order_all(struct gateway *g, struct rn_gw_order order) {
+  for (size_t i = 0; i < g->options.threads; i++)
+    rn_gw_loop_order(g->loops[i], &order);
+}
+
+/* The loops' clients read their files by themselves. A trial tells whether they can. */
 static void reload(struct gateway *g) {
   const struct rn_gw_options *o = &g->options;
-  struct rpcnet_client *clients[RN_GW_THREADS_MOST] = { 0 };
   struct rn_gw_tls tls;
   g->read_stamp = rn_gw_tls_stamp(o);
-  bool good = rn_gw_tls_read(o, &g->tls, &tls);
-  for (size_t i = 0; good && i < o->threads; i++) {
-    clients[i] = rn_gw_client_open(o);
-    good = clients[i] != NULL;
-  }
-  for (size_t i = 0; i < o->threads; i++) {
-    if (good)
-      rn_gw_loop_order(g->loops[i],
-                       &(struct rn_gw_order){ .kind = RN_GW_ORDER_RELOAD, .client = clients[i] });
-    else
-      rpcnet_client_close(clients[i]);
-  }
+  struct rpcnet_client *trial = rn_gw_tls_read(o, &g->tls, &tls) ? rn_gw_client_open(o) : NULL;
+  const bool good = trial != NULL;
+  rpcnet_client_close(trial);
+  if (good)
+    order_all(g, (struct rn_gw_order){ .kind = RN_GW_ORDER_RELOAD });
   rn_gw_tls_free(good ? &g->tls : &tls);
   g->tls = good ? tls : g->tls;
+  (void)malloc_trim(0);
   g->retry_ns = good ? 0 : rn_sys_now_ns() + RETRY_NS;
   count(g, good ? RN_GW_RELOADS : RN_GW_RELOADS_FAILED);
   if (good)
@@ -166,11 +164,6 @@ static void serve(struct gateway *g) {
 }
 
 /* ---- the drain ---- */
-
-static void order_all(struct gateway *g, struct rn_gw_order order) {
-  for (size_t i = 0; i < g->options.threads; i++)
-    rn_gw_loop_order(g->loops[i], &order);
-}
 
 /* spares_own: those stay that no successor can inherit, and that take calls. */
 static void close_listeners(struct gateway *g, bool spares_own) {

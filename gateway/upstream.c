@@ -1,8 +1,6 @@
 /* gateway/upstream.c */
 #include "gateway/upstream.h"
 
-#include <malloc.h>
-#include <stdlib.h>
 #include <sys/epoll.h>
 
 #include "sys/log.h"
@@ -41,44 +39,21 @@ static void on_event(struct rn_gw_watch *w, uint32_t events) {
   RN_LIST_ENTRY(w, struct rn_gw_upstream, watch)->is_due = true;
 }
 
-bool rn_gw_upstream_add(struct rn_gw_loop *l, struct rpcnet_client *client) {
-  struct rn_gw_upstream *u = malloc(sizeof(*u));
-  const int fd = u != NULL ? rpcnet_client_fd(client) : -1;
+bool rn_gw_upstream_init(struct rn_gw_loop *l, struct rpcnet_client *client) {
+  struct rn_gw_upstream *u = &l->upstream;
+  const int fd = rpcnet_client_fd(client);
   if (fd < 0 || epoll_ctl(l->epoll, EPOLL_CTL_ADD, fd,
                           &(struct epoll_event){ .events = EPOLLIN, .data.ptr = &u->watch }) != 0) {
     rn_error("there is no descriptor or memory left for a client of %s", l->options->server);
     rpcnet_client_close(client);
-    free(u);
     return false;
   }
   *u = (struct rn_gw_upstream){ .watch.on_event = on_event, .client = client, .fd = fd };
-  rn_list_push_front(&l->upstreams, &u->node);
   return true;
 }
 
-static void upstream_free(struct rn_gw_upstream *u) {
-  rpcnet_client_close(u->client);
-  rn_list_remove(&u->node);
-  free(u);
-}
-
-void rn_gw_upstreams_drive(struct rn_gw_loop *l) {
-  for (struct rn_list *n = l->upstreams.next, *next; n != &l->upstreams; n = next) {
-    struct rn_gw_upstream *u = RN_LIST_ENTRY(n, struct rn_gw_upstream, node);
-    next = n->next;
-    if (u->is_due)
-      (void)rpcnet_client_process(u->client);
-    u->is_due = false;
-    if (u->users > 0 || n == l->upstreams.next)
-      continue;
-    upstream_free(u);
-    (void)malloc_trim(0); /* or each renewal would leave further holes of megabytes in the heap */
-  }
-}
-
-void rn_gw_upstreams_close(struct rn_gw_loop *l) {
-  for (struct rn_list *n = l->upstreams.next, *next; n != &l->upstreams; n = next) {
-    next = n->next;
-    upstream_free(RN_LIST_ENTRY(n, struct rn_gw_upstream, node));
-  }
+void rn_gw_upstream_drive(struct rn_gw_loop *l) {
+  if (l->upstream.is_due)
+    (void)rpcnet_client_process(l->upstream.client);
+  l->upstream.is_due = false;
 }

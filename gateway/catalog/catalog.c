@@ -143,7 +143,6 @@ static struct rn_gw_method *method_of(struct rn_gw_loop *l, const char *name, si
 /* trouble may be NULL. */
 static void note_answer(struct rn_gw_loop *l, struct rn_gw_question *q, const char *trouble,
                         size_t len) {
-  rn_gw_upstream_give(q->upstream);
   q->upstream = NULL;
   q->answered_ns = rn_gw_now(l);
   q->answer_asked_ns = q->asked_ns;

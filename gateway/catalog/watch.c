@@ -14,7 +14,6 @@ void rn_gw_watch_close(struct rn_gw_loop *l) {
   rpcnet_stream_close(w->stream);
   w->stream = NULL;
   w->upstream->is_due = true;
-  rn_gw_upstream_give(w->upstream);
   if (w->until_ns == UINT64_MAX)
     w->until_ns = rn_gw_now(l);
 }
@@ -57,6 +56,4 @@ void rn_gw_watch_open(struct rn_gw_loop *l) {
   w->stream = rpcnet_stream_open_with(w->upstream->client, RN_DESCRIBE_METHOD, NULL, on_ready, l);
   if (w->stream != NULL)
     (void)rpcnet_stream_end(w->stream);
-  else
-    rn_gw_upstream_give(w->upstream);
 }

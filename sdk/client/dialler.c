@@ -311,6 +311,8 @@ static void begin(struct rn_dialler *d) {
   d->hopeless = d->persists = false;
   d->tried = d->refused = 0;
   d->round_ns = dialler_now(d);
+  if (!any_try(d))
+    d->era = d->env->era;
   if (d->begun_ns == 0)
     d->begun_ns = d->round_ns;
   rn_credentials_renew(d->env->credentials, d->env->client);
@@ -567,6 +569,7 @@ void rn_dialler_take_over(struct rn_dialler *d, struct rn_dialler *spare) {
   rn_quic_conn_set_user(c, d);
   d->used = spare->used;
   d->serial = spare->serial;
+  d->era = spare->era;
   use(d, c, EV_TAKEN);
   d->awaited = false;
   rn_dialler_verify(d);
@@ -582,6 +585,17 @@ void rn_dialler_fini(struct rn_dialler *d) {
   }
 }
 
+/* Early calls would be lost with their handshake, so that is left when it is complete. */
+void rn_dialler_refresh(struct rn_dialler *d) {
+  if (d->era == d->env->era)
+    return;
+  d->deserted = NULL;
+  if (d->conn != NULL)
+    (void)leave(d, false);
+  else if (d->state != RN_DIALLER_IDLE && rn_dialler_get_early(d) == NULL)
+    rn_dialler_stop(d);
+}
+
 static void mind_certificate(struct rn_dialler *d) {
   rn_credentials_tend(d->env->credentials, d->env->client);
   if (rn_quic_conn_has_expired(d->conn))
@@ -591,6 +605,7 @@ static void mind_certificate(struct rn_dialler *d) {
 }
 
 struct rn_quic_conn *rn_dialler_get(struct rn_dialler *d) {
+  rn_dialler_refresh(d);
   if (d->state == RN_DIALLER_READY && d->env->credentials->files[RN_FILE_CERT].text != NULL)
     mind_certificate(d);
   if (d->state == RN_DIALLER_IDLE)

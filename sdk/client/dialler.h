@@ -61,6 +61,7 @@ struct rn_dial_env {
   struct rn_credentials *credentials;
   int bell;        /* rings when a lookup is finished */
   uint32_t serial; /* of the last connection that became ready */
+  uint32_t era;    /* counts rpcnet_client_reconnect */
   uint32_t probes; /* sockets in rn_try.refusal */
   bool early;      /* the user makes early calls: dials offer early data */
   bool shook;      /* a handshake has run in this turn; the owner clears it */
@@ -119,6 +120,7 @@ struct rn_dialler {
   uint64_t doubted_ns;  /* when the last doubt began */
   uint64_t connections; /* that were ready so far */
   uint32_t serial;      /* of the last of these; unique in the client */
+  uint32_t era;         /* env->era, when the connection or the oldest handshake began */
   uint32_t failures;
   /* Set by the owner: calls have waited for a handshake, or for the end of doubt. The server's
    * answer is good enough for them, however late the program reads it. */
@@ -181,6 +183,9 @@ void rn_dialler_desert(struct rn_dialler *d);
 /* Leaves the connection; without room for that, closes it. blames: if it is young, a pause
  * follows. */
 void rn_dialler_drop(struct rn_dialler *d, bool blames);
+/* Leaves a connection of an earlier era, if there is room for that. Also ends such an era's
+ * handshakes or pause. rn_dialler_get does this too. */
+void rn_dialler_refresh(struct rn_dialler *d);
 /* Without a connection: begins a round now. Handshakes of earlier rounds go on. */
 void rn_dialler_redial(struct rn_dialler *d);
 /* Without a connection: ends the round, or the pause. */

@@ -256,6 +256,7 @@ static void carry_out(struct rn_directors *s, const struct rn_order *order) {
 static bool look_after(struct rn_dialler *d) {
   if (d->state == RN_DIALLER_IDLE && d->left.count == 0)
     return false;
+  rn_dialler_refresh(d);
   if (d->conn != NULL)
     rn_dialler_watch(d, rn_quic_conn_stream_count(d->conn) > 0);
   const bool changed = rn_dialler_look(d);

@@ -138,6 +138,9 @@ int rpcnet_client_early(struct rpcnet_client *cl, const char *method) {
   return rpcnet_client_idempotent(cl, method);
 }
 
+/* The stand-in has no connections. */
+void rpcnet_client_reconnect(struct rpcnet_client *cl) { (void)cl; }
+
 /* The stand-in holds no response back. */
 void rpcnet_client_readmit(struct rpcnet_client *cl) { (void)cl; }
 

@@ -320,13 +320,13 @@ def gateway_of_root(machine: Machine) -> None:
     status = Path(f"/proc/{first}/status").read_text(encoding="ascii")
     check(re.search(r"Uid:(\s+65534){4}", status) and re.search(r"CapPrm:\s+0+\n", status), status)
 
-    def udp_sockets() -> set[str]:  # a reload replaces the gateway's client
+    def udp_sockets() -> set[str]:  # a reload replaces the gateway's connection
         return {line.split()[9] for line in Path(f"/proc/{node.pid}/net/udp6").read_text(encoding="ascii").splitlines()
                 + Path(f"/proc/{node.pid}/net/udp").read_text(encoding="ascii").splitlines()}
 
     before = udp_sockets()
     run("sh", "-c", 'openssl x509 -in node.crt -key node.key -days 200 -subj /CN=renewed -out new && mv new node.crt', cwd=machine.work / "rpcnet")
-    until(lambda: before - udp_sockets(), PATIENCE_S, log.read_text)
+    until(lambda: "olleh" in ada.run(call)[1] and udp_sockets() - before, PATIENCE_S, log.read_text)
     ada.sees(call, "olleh")
     check(gateway_of(node) == first, "the gateway was restarted")
 

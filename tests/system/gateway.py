@@ -243,6 +243,47 @@ def a_reload_takes_all_files_or_none(scene):
 
 
 @case
+def a_reload_applies_to_the_server_and_ends_no_call(scene):
+    def reload(gateway, *pairs):
+        done = gateway.log().count("read again")
+        for source, target in pairs:
+            shutil.copy(source, target)
+        gateway.process.send_signal(signal.SIGHUP)
+        until(lambda: gateway.log().count("read again") > done, PATIENCE_S, gateway.log)
+
+    def is_trusted(gateway):
+        status, _, body = post(gateway, "/t.T/Who", b"", source="10.88.9.8")
+        return status == 200 and json.loads(body)["address"].startswith("10.88.9.8:")
+
+    scene.place.ip("address add 10.88.9.8/16 dev eth0")
+    node, stranger = (scene.gateway.ca, f"{scene.world.certs}/node.key"), certificate(scene, "stranger")
+    ca, *own = (shutil.copy(source, f"{stranger[0]}.{n}") for n, source in enumerate((node[0], *node)))
+    with scene.own("--ca", ca, "--cert", own[0], "--key", own[1], "--threads=1") as gateway, channel(gateway) as ch:
+        calls = []
+
+        def hang():
+            calls.append(ch.unary_unary("/t.T/Hang").future(f"era{len(calls)}.".encode()))
+            scene.service.awaits(f"began era{len(calls) - 1}.")
+
+        hang()
+        check(is_trusted(gateway), "the node does not trust the first certificate")
+        reload(gateway, *zip(stranger, own, strict=True))
+        check(not is_trusted(gateway), "the old certificate is still in use")
+        reload(gateway, *zip(node, own, strict=True), (stranger[0], ca))
+        status, _, body = post(gateway, "/reverse", b"ab")
+        check(status == 503 and b"certificate" in body, (status, body))
+        reload(gateway, (node[0], ca))
+        for _ in range(10):  # more than a client has room for
+            hang()
+            reload(gateway)
+        reload(gateway, (stranger[0], ca))
+        check(is_trusted(gateway) and not any(call.done() for call in calls), "a reload has ended a call")
+        for call in calls:
+            call.cancel()
+        until(lambda: post(gateway, "/reverse", b"ab")[0] == 503, PATIENCE_S, "the last reload takes effect")
+
+
+@case
 def health_follows_the_server(scene):
     def ready(gateway):
         return run("curl", "-s", "--noproxy", "*", "-w", "%{http_code}", f"http://{gateway.http}/health/ready")
