@@ -286,8 +286,8 @@ struct rpcnet_client *rpcnet_client_open(const char *server,
 const char *rpcnet_client_error(const struct rpcnet_client *cl);
 
 /* Gives later calls new connections, made with the files `ca`, `cert` and `key` as they are then.
- * Calls that have begun end on their old connections. While eight of those to one server still have
- * calls, the change waits. Does not block. */
+ * Calls that have begun end on their old connections. While four of those to one server still have
+ * calls, the change waits for a moment without any call on the current one. Does not block. */
 void rpcnet_client_reconnect(struct rpcnet_client *cl);
 
 /* The servers that a client is connected to. */

@@ -135,15 +135,13 @@ bool rn_calls_take(struct rpcnet_client *cl) {
   rn_list_init(&started);
   rn_list_init(&cancelled);
   pthread_mutex_lock(&cl->lock);
-  const uint32_t wishes = cl->wishes;
-  cl->wishes = 0;
-  cl->news = false;
+  const bool readmits = cl->readmits;
+  cl->news = cl->readmits = false;
   rn_list_append(&started, &cl->started);
   const bool any_cancelled = !rn_list_empty(&cl->cancelled);
   rn_list_append(&cancelled, &cl->cancelled);
   pthread_mutex_unlock(&cl->lock);
-  cl->dial.era += (wishes & RN_WISH_RECONNECT) != 0;
-  if ((wishes & RN_WISH_READMIT) != 0 && cl->io != NULL)
+  if (readmits && cl->io != NULL)
     rn_rpc_client_ask_gates(rn_client_rpc(cl->io));
   take_started(&started);
   while (any_cancelled) {

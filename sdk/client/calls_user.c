@@ -204,17 +204,23 @@ int rpcnet_client_wait(struct rpcnet_client *cl, uint64_t call, uint32_t wait_ms
   return over || f.waiter.woken ? RPCNET_OK : RPCNET_AGAIN;
 }
 
-static void wish(struct rpcnet_client *cl, enum rn_wish what) {
+void rpcnet_client_readmit(struct rpcnet_client *cl) {
   if (rn_library_refusal(cl, false) != NULL)
     return;
   rn_library_enter(cl);
-  cl->wishes |= what;
+  cl->readmits = true;
   rn_turn_poke(cl);
   rn_library_leave(cl);
 }
 
-void rpcnet_client_readmit(struct rpcnet_client *cl) { wish(cl, RN_WISH_READMIT); }
-void rpcnet_client_reconnect(struct rpcnet_client *cl) { wish(cl, RN_WISH_RECONNECT); }
+void rpcnet_client_reconnect(struct rpcnet_client *cl) {
+  if (rn_library_refusal(cl, false) != NULL)
+    return;
+  rn_library_enter(cl);
+  cl->dial.era++;
+  rn_turn_poke(cl);
+  rn_library_leave(cl);
+}
 
 int rpcnet_client_cancel(struct rpcnet_client *cl, uint64_t call) {
   if (rn_library_refusal(cl, false) != NULL)

@@ -8,6 +8,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "client/failover/failover.h"
 #include "client/refusal.h"
 #include "quic/aging/lifetime.h"
 #include "quic/close_text.h"
@@ -311,8 +312,10 @@ static void begin(struct rn_dialler *d) {
   d->hopeless = d->persists = false;
   d->tried = d->refused = 0;
   d->round_ns = dialler_now(d);
-  if (!any_try(d))
+  if (d->era != d->env->era && !any_try(d)) {
     d->era = d->env->era;
+    d->deserted = NULL;
+  }
   if (d->begun_ns == 0)
     d->begun_ns = d->round_ns;
   rn_credentials_renew(d->env->credentials, d->env->client);
@@ -590,10 +593,11 @@ void rn_dialler_refresh(struct rn_dialler *d) {
   if (d->era == d->env->era)
     return;
   d->deserted = NULL;
-  if (d->conn != NULL)
-    (void)leave(d, false);
-  else if (d->state != RN_DIALLER_IDLE && rn_dialler_get_early(d) == NULL)
+  if (d->conn == NULL && d->state != RN_DIALLER_IDLE && rn_dialler_get_early(d) == NULL)
     rn_dialler_stop(d);
+  else if (d->conn != NULL && (d->left.count < RN_LEFT_CONNS - RN_FAILOVER_ROOM_KEPT ||
+                               rn_quic_conn_stream_count(d->conn) == 0))
+    rn_dialler_drop(d, false);
 }
 
 static void mind_certificate(struct rn_dialler *d) {

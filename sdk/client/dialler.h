@@ -59,9 +59,10 @@ struct rn_dial_env {
   struct rn_diverter diverter;
   const struct rn_dialler *server; /* that of the named servers */
   struct rn_credentials *credentials;
+  /* Counts rpcnet_client_reconnect, which any thread may call. */
+  _Atomic uint32_t era;
   int bell;        /* rings when a lookup is finished */
   uint32_t serial; /* of the last connection that became ready */
-  uint32_t era;    /* counts rpcnet_client_reconnect */
   uint32_t probes; /* sockets in rn_try.refusal */
   bool early;      /* the user makes early calls: dials offer early data */
   bool shook;      /* a handshake has run in this turn; the owner clears it */

@@ -67,8 +67,6 @@ struct rn_follower {
   uint64_t call;
 };
 
-enum rn_wish { RN_WISH_READMIT = 1, RN_WISH_RECONNECT = 2 };
-
 struct rpcnet_client {
   /* ---- set in rpcnet_client_open ---- */
   struct rpcnet_client_options options; /* all defaults filled in; its texts are not used */
@@ -109,7 +107,7 @@ struct rpcnet_client {
   bool orphan;            /* closed by its driver: the last thread inside frees it */
   bool parted;            /* the client is being freed, except the parts that its streams need */
   bool bare;              /* only these parts are left: closing the last stream frees them */
-  uint32_t wishes;        /* of enum rn_wish, for the driver */
+  bool readmits;          /* rpcnet_client_readmit was called */
   _Atomic bool news;      /* started, cancelled or stream_news has entries; read without the lock */
   _Atomic bool closing;   /* read without the lock */
 

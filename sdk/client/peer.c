@@ -55,7 +55,8 @@ bool rn_peer_send(struct rn_peer *p) {
       return any;
     }
   }
-  const bool early = conn == NULL && !rn_list_empty(&p->queued);
+  const bool early =
+      conn == NULL && !rn_list_empty(&p->queued) && p->dialler.era == p->dialler.env->era;
   if (early)
     conn = rn_dialler_get_early(&p->dialler);
   while (conn != NULL && !rn_list_empty(&p->queued)) {

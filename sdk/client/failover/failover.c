@@ -6,8 +6,6 @@
 #include "util/err.h"
 
 #define WANTED_NS (3000 * MS) /* calls with short timeouts are one long wait for a server */
-/* Streams may keep an old connection for long. This much room is for moves that cannot wait. */
-#define ROOM_KEPT 4u
 
 /* ---- state ---- */
 
@@ -178,7 +176,8 @@ static bool should_flee(struct rn_failover *f) {
 static struct rn_order move_by_choice(struct rn_failover *f) {
   const struct rn_standing *used = &f->of[RN_USED], *spare = &f->of[RN_SPARE];
   enum rn_cause cause;
-  if (f->view.roles[RN_USED].room <= ROOM_KEPT || f->view.roles[RN_SPARE].contact != RN_CONTACT_UP)
+  if (f->view.roles[RN_USED].room <= RN_FAILOVER_ROOM_KEPT ||
+      f->view.roles[RN_SPARE].contact != RN_CONTACT_UP)
     return failover_no_order();
   const enum grade grade = rn_standing_grade(f, used, &cause);
 

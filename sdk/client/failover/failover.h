@@ -37,6 +37,9 @@
 #include "client/failover/roster.h"
 #include "util/rng.h"
 
+/* Streams may keep an old connection for long. This much room is for moves that cannot wait. */
+#define RN_FAILOVER_ROOM_KEPT 4u
+
 /* The time of one pass of the search. Calls wait for one pass before a poor server will do, and a
  * server that was left, or had no worker, sits one out. After a pause of that length, the search
  * begins anew. */
