@@ -525,6 +525,8 @@ void rn_lcore_step(struct rn_lcore *lc) {
     lc->stats.lcore.idle_ns += took;
     lc->stats.lcore.gather_ns += took;
   } else {
+    if (lc->tidied_ns == start) /* a call would have waited for that too */
+      rn_turns_note(&lc->turns, took);
     idle(lc, took);
     set_now(lc, clock_ns(lc));
     lc->stats.lcore.idle_ns += took + (lc->now_ns - now);

@@ -3,6 +3,7 @@
  *
  * Nothing here may end the connection, because ngtcp2 is on the stack. Code that has to end it sets
  * a flag, and conn_settle acts on that. */
+#include "quic/order.h"
 #include "quic/quirks/brief.h"
 #include "quic/qlog_priv.h"
 #include "quic/overdue.h"
@@ -40,7 +41,11 @@ void stream_data(struct rn_quic_stream *s, const uint8_t *data, size_t len, bool
   c->q->expected.room = 0;
   if (len > 0 || fin)
     s->heard = true;
+  if (!s->brief && s->rx_bytes <= ORDER_LARGE_BYTES)
+    s->rx_bytes += (uint32_t)len;
   if (fin) {
+    if (s->rx_bytes <= ORDER_LARGE_BYTES)
+      heavy_prolong(&c->heavy.small_until_ns, clock_ns(c->q));
     s->rx_done = true;
     overdue_leave(s);
   }

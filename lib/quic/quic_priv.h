@@ -142,7 +142,7 @@ struct rn_quic_stream {
   void *user;
   uint64_t pace_ns;    /* max_stream_bandwidth: nothing is sent before this time */
   uint64_t credit_ns;  /* pace.c: the credit given so far uses up the rate until this time */
-  uint32_t rx_bytes;   /* brief: bytes received */
+  uint32_t rx_bytes;   /* bytes received; unless it is brief, only until it is large */
   uint32_t own_credit; /* bytes that the application took, not yet given back as credit */
 
   struct rn_list ready_node; /* in conn->ready, blocked, starved or paced, or linked to itself */

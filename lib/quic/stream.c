@@ -125,6 +125,7 @@ static void mark_ready(struct rn_quic_stream *s) {
     /* Only a small message at the front is a reason for c to leave its place behind other bulk. */
     if (c->heavy.sends_bulk && place == c->ready.next && order_unsent(s) <= ORDER_LARGE_BYTES) {
       c->heavy.sends_bulk = false;
+      c->heavy.is_promoted = true;
       conn_leave_queue(c);
       conn_mark_dirty(c);
     }
@@ -132,6 +133,8 @@ static void mark_ready(struct rn_quic_stream *s) {
       return;
     rn_list_push_back(place, &s->ready_node);
   }
+  if (c->server)
+    heavy_note_write(s);
   if (s->fin_queued && !s->local) {
     s->unsent = true;
     c->q->stats.answers_unsent++;

@@ -333,7 +333,9 @@ size_t rn_quic_tx(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_sink 
     if (visits == fetched && prefetch_pays(q))
       fetched += prefetch_for_tx(q);
     struct rn_quic_conn *c = first_of(&q->dirty);
-    c->heavy.sends_bulk = is_bounded && has_only_bulk(c);
+    /* The first piece of a large message looks small. That must not cost c its place for nothing. */
+    c->heavy.sends_bulk = is_bounded && !c->heavy.is_promoted && has_only_bulk(c);
+    c->heavy.is_promoted = false;
     if (c->heavy.sends_bulk) {
       conn_leave_queue(c);
       rn_list_push_back(senders, &c->dirty_node);

@@ -3,12 +3,14 @@
 
 #include <string.h>
 
+#include "quic/order.h"
 #include "quic/quic_priv.h"
 #include "util/require.h"
 
 #define STEP_ITEMS        32u
 #define STEPS_PER_INITIAL 4u    /* more than a handshake has, so those that have begun end first */
 #define BULK_BYTES        1200u /* a large message fills its datagrams */
+#define SHORT_BYTES       1000u /* less than a full datagram carries */
 
 struct item {
   struct rn_list node;
@@ -32,6 +34,7 @@ void heavy_init(struct rn_quic *q, void *mem) {
 }
 
 void heavy_conn_init(struct rn_quic_conn *c) {
+  c->heavy = (struct heavy_queue){ 0 };
   rn_list_init(&c->heavy.node);
   rn_list_init(&c->heavy.items);
 }
@@ -42,6 +45,16 @@ bool rn_quic_has_small_calls(const struct rn_quic *q) {
 
 bool rn_quic_heavy_pending(const struct rn_quic *q) {
   return q->heavy.conn_count > 0 || q->heavy.is_initial_due;
+}
+
+/* A director passes large items on in pieces, of which only the last is short. */
+void heavy_note_write(const struct rn_quic_stream *s) {
+  struct rn_quic_conn *c = s->conn;
+  const bool was_short = c->heavy.wrote_short;
+  c->heavy.wrote_short = !s->fin_queued && order_unsent(s) < SHORT_BYTES;
+  if (s->fin_queued ? order_is_small(s) && s->rx_bytes <= ORDER_LARGE_BYTES
+                    : was_short && c->heavy.wrote_short)
+    heavy_note_small_call(&c->q->heavy, c, clock_ns(c->q));
 }
 
 /* ---- into a queue ---- */
@@ -74,13 +87,17 @@ static bool has_its_share(const struct rn_quic_conn *c) {
          (size_t)c->heavy.bytes * q->heavy.conn_count >= used;
 }
 
+static bool has_small_messages(const struct rn_quic_conn *c) {
+  return clock_ns(c->q) < c->heavy.small_until_ns;
+}
+
 static bool is_heavy(const struct rn_quic_conn *c, const struct rn_dgram *d, size_t n) {
   const struct rn_quic *q = c->q;
   if (c->state == CONN_HANDSHAKE)
     return q->heavy.heap != NULL;
   /* Unless more datagrams wait in the driver, a copy would let no small call go ahead. */
   return n > 1 && d->len >= BULK_BYTES && q->backlog.read_to_ns != 0 &&
-         rn_quic_has_small_calls(q) && q->heavy.small_caller != c;
+         rn_quic_has_small_calls(q) && q->heavy.small_caller != c && !has_small_messages(c);
 }
 
 bool heavy_takes(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n) {
@@ -166,6 +183,8 @@ bool rn_quic_heavy_step(struct rn_quic *q, uint64_t now_ns) {
   rn_list_push_back(&h->conns, &c->heavy.node);
   for (size_t done = 0; done < STEP_ITEMS && !rn_list_empty(&c->heavy.items);)
     done += handle_run(c, STEP_ITEMS - done);
+  while (!rn_list_empty(&c->heavy.items) && c->state == CONN_READY && has_small_messages(c))
+    (void)handle_run(c, STEP_ITEMS);
   return true;
 }
 

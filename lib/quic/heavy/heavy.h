@@ -8,7 +8,8 @@
  *              --> handshakes, bulk --> queue of the connection --> rn_quic_heavy_step
  *
  * Handshakes always wait. The copy and the short turns lower the rate of bulk, so bulk waits only
- * while other connections make small calls.
+ * while other connections make small calls. A queue keeps its order, so a connection on which small
+ * messages arrive has none, and order.h bounds its bulk.
  *
  * None of this applies to an endpoint without rn_quic_limits.heavy_bytes. */
 #pragma once
@@ -22,6 +23,7 @@ struct rn_dgram;
 struct rn_heap;
 struct rn_quic;
 struct rn_quic_conn;
+struct rn_quic_stream;
 
 /* A node's rn_quic_limits.heavy_bytes: some milliseconds of work. */
 #define RN_QUIC_HEAVY_BYTES ((size_t)4 << 20)
@@ -58,8 +60,11 @@ struct heavy {
 struct heavy_queue {
   struct rn_list node; /* in heavy.conns, while there are items */
   struct rn_list items;
+  uint64_t small_until_ns; /* small messages arrive on it */
   uint32_t bytes;
-  bool sends_bulk; /* its dirty_node was put into heavy.senders */
+  bool sends_bulk;  /* its dirty_node was put into heavy.senders */
+  bool is_promoted; /* a small message has taken it out of there */
+  bool wrote_short; /* its last write was a part of a stream that fills no packet */
 };
 
 size_t heavy_footprint(size_t bytes);
@@ -72,13 +77,20 @@ bool heavy_takes(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n);
 /* The same for the signature that c waits for. */
 bool heavy_takes_signature(struct rn_quic_conn *c, int err, const uint8_t *sig, size_t bytes);
 
+/* s has more to send, which does not leave as one frame at once. */
+void heavy_note_write(const struct rn_quic_stream *s);
+
 size_t heavy_give_back(struct rn_quic *q, void (*give_back)(void *mem, size_t n));
 int heavy_check(const struct rn_quic *q);
 
-/* c, which a client has dialled, sends the small response to a small request. */
+static inline void heavy_prolong(uint64_t *until_ns, uint64_t now_ns) {
+  if (*until_ns < now_ns + HEAVY_CALL_MOST_NS)
+    *until_ns = (*until_ns > now_ns ? *until_ns : now_ns) + HEAVY_CALL_NS;
+}
+
+/* c, which a client has dialled, sends a small item, or the small response to a small request. */
 static inline void heavy_note_small_call(struct heavy *h, const struct rn_quic_conn *c,
                                          uint64_t now_ns) {
-  if (h->small_until_ns < now_ns + HEAVY_CALL_MOST_NS)
-    h->small_until_ns = (h->small_until_ns > now_ns ? h->small_until_ns : now_ns) + HEAVY_CALL_NS;
+  heavy_prolong(&h->small_until_ns, now_ns);
   h->small_caller = c;
 }

@@ -27,6 +27,7 @@ static struct {
   struct rn_quic_conn *conns[CROWD];
   uint8_t buf[1500];
   uint64_t now_ns;
+  bool others_are_gone;
   size_t link_frames, link_left; /* that the server's link takes in a turn; 0: any number */
   size_t most_sent, most_ready, most_bytes; /* by the server in one turn */
 } w;
@@ -91,7 +92,10 @@ static void turn(void) {
   const uint64_t ready = w.server.ready, bytes = w.server.bytes;
   w.now_ns += TURN_NS;
   client_turn(&w.small, &w.to_small);
-  client_turn(&w.others, &w.to_others);
+  if (w.others_are_gone)
+    w.to_others.tail = w.to_others.head;
+  else
+    client_turn(&w.others, &w.to_others);
   receive(&w.server, &w.to_server);
   assert_int_equal(w.server.ready, ready);
   w.link_left = w.link_frames;
@@ -148,6 +152,8 @@ static void begin(size_t heavy_bytes) {
   w.server.echo = true;
   w.server.params.limits.heavy_bytes = heavy_bytes;
   w.server.params.limits.bulk_segs = w.others.params.limits.bulk_segs = 16384;
+  w.small.params.limits.bulk_segs = 1024;
+  w.small.params.config.send_bytes = 2 * BULK_BYTES;
   w.server.params.config.send_bytes = w.others.params.config.send_bytes = 2 * BULK_BYTES;
   peer_start(&w.server, NULL, NULL);
   peer_start(&w.small, w.pki, NULL);
@@ -245,6 +251,94 @@ TEST(new_large_responses_do_not_cost_a_connection_its_turn) {
   assert_int_equal(rn_quic_stream_write(s, response, sizeof(response), false), RN_OK);
   assert_ptr_equal(busy->dirty_node.next, behind);
   end();
+}
+
+/* The turns that a large call takes beside small ones, after the crowd has sent this much of a
+ * request each. It then keeps its credit, and perhaps acknowledges nothing any more. */
+static uint64_t turns_beside_silence(size_t sent_bytes, bool is_gone) {
+  static const uint8_t part[BULK_BYTES];
+  begin_with_crowd(RN_QUIC_HEAVY_BYTES);
+  struct rn_quic_conn *first = w.small.conn, *second = dial(&w.small, 4000);
+  turns(100);
+  w.small.conn = first;
+  const unsigned int alone = small_call();
+  for (size_t i = 0; sent_bytes > 0 && i < CROWD; i++) {
+    struct rn_quic_stream *s;
+    assert_int_equal(rn_quic_stream_open(w.conns[i], &s), RN_OK);
+    assert_int_equal(rn_quic_stream_write(s, part, sent_bytes, false), RN_OK);
+  }
+  while (w.server.bytes < CROWD * sent_bytes / (is_gone ? 2 : 1))
+    small_call();
+  w.others_are_gone = is_gone;
+  turns(200);
+  assert_int_equal(small_call(), alone);
+  const uint64_t began_ns = w.now_ns, bytes = w.small.bytes;
+  for (call(second, BULK_BYTES); w.small.bytes < bytes + BULK_BYTES;)
+    small_call();
+  const uint64_t took = (w.now_ns - began_ns) / TURN_NS;
+  end();
+  return took;
+}
+
+TEST(clients_that_take_credit_and_send_nothing_slow_nobody) {
+  const uint64_t alone = turns_beside_silence(0, false);
+  assert_in_range(turns_beside_silence(1, false), 1, alone + 2);
+  assert_in_range(turns_beside_silence(BULK_BYTES, false), 1, alone + 2);
+  assert_in_range(turns_beside_silence(BULK_BYTES, true), 1, alone + 2);
+}
+
+TEST(a_connection_with_small_calls_gets_no_queue) {
+  begin_with_crowd(RN_QUIC_HEAVY_BYTES);
+  for (size_t i = 0; i < 20 * CROWD; i++)
+    call(w.conns[i % CROWD], 32);
+  turns(100);
+  const uint64_t steps = stats()->heavy_steps;
+  w.others.fins = w.others.bytes = 0;
+  call_with_bulk();
+  flood_until_bulk_is_done();
+  assert_int_equal(stats()->heavy_steps, steps);
+  end();
+}
+
+TEST(a_queue_ends_at_once_when_small_calls_begin_on_its_connection) {
+  begin_with_crowd(RN_QUIC_HEAVY_BYTES);
+  small_call();
+  call_with_bulk();
+  for (unsigned int i = 0; rn_heap_in_use(w.server.q->heavy.heap) < CROWD * 64 * 1500; i++) {
+    assert_true(i < 1000);
+    turn();
+  }
+  for (uint32_t i = 0; i < w.server.q->conn_fresh; i++)
+    w.server.q->conns[i].heavy.small_until_ns = UINT64_MAX / 2;
+  turns(CROWD);
+  assert_int_equal(w.server.q->heavy.conn_count, 0);
+  end();
+}
+
+/* Whether ten such messages, as calls or as items of one stream, bound the bulk of others. */
+static bool counts_as_small(size_t bytes, bool are_items) {
+  static const uint8_t item[8000];
+  struct rn_quic_stream *s;
+  begin(RN_QUIC_HEAVY_BYTES);
+  assert_int_equal(rn_quic_stream_open(w.small.conn, &s), RN_OK);
+  for (int i = 0; i < 10; i++) {
+    if (are_items)
+      assert_int_equal(rn_quic_stream_write(s, item, bytes, false), RN_OK);
+    else
+      call(w.small.conn, bytes);
+    turns(20);
+  }
+  assert_int_equal(w.small.bytes, 10 * bytes);
+  const bool counts = rn_quic_has_small_calls(w.server.q);
+  end();
+  return counts;
+}
+
+TEST(items_and_calls_of_some_kilobytes_are_small) {
+  assert_true(counts_as_small(32, true));
+  assert_true(counts_as_small(3000, false));
+  assert_false(counts_as_small(8000, true));
+  assert_false(counts_as_small(8000, false));
 }
 
 TEST(bulk_alone_does_not_wait) {
