@@ -97,13 +97,14 @@ static void forget_unlisted(struct rn_gw_catalog *c, uint64_t from_ns, uint64_t 
 }
 
 /* Deployments with new names leave their old ones behind. All workers may also be away at once, so
- * there is room for the longest list. */
+ * there is room for the longest list. Those that the server still calls absent take that room too. */
 static void forget_oldest(struct rn_gw_catalog *c) {
   uint64_t oldest_ns = UINT64_MAX;
   size_t gone = 0, listed = 0;
   for (size_t i = 0; i < c->count; i++) {
     const struct rn_gw_method *m = c->methods[i];
-    listed += m->listed || m->absent;
+    listed += m->listed;
+    gone += m->absent;
     if (m->seen_ns == 0 || m->absent || !may_forget(m))
       continue;
     gone++;
