@@ -89,6 +89,9 @@ struct rn_module {
    * share the group. Called each millisecond, and before each sleep. NULL: the module has no
    * counters. */
   void (*publish)(void *self, struct rn_lcore_stats *out);
+  /* Gives back pages that it no longer needs. Called several times a second, unless the lcore keeps
+   * its pages. NULL: there are none. */
+  void (*tidy)(void *self, void (*give_back)(void *mem, size_t n));
 
   /* For modules that poll rings or the like. Set all three, or none of them. Called only while
    * rn_modules_watch has them switched on. */

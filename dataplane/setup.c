@@ -123,6 +123,11 @@ void rn_lcore_memory_tidy(struct rn_lcore *lc) {
     return;
   (void)rn_quic_give_back(lc->quic, rn_sys_give_back);
   rn_rpc_server_tidy(lc->rpc, lc->now_ns, rn_sys_give_back);
+  const struct rn_modules *m = &lc->modules;
+  for (size_t i = 0; m->list[i] != NULL; i++) {
+    if (m->self[i] != NULL && m->list[i]->tidy != NULL)
+      m->list[i]->tidy(m->self[i], rn_sys_give_back);
+  }
 }
 
 /* ---- parts ---- */

@@ -666,6 +666,10 @@ static void publish(void *self, struct rn_lcore_stats *out) {
 #undef RN_METRIC
 }
 
+static void tidy(void *self, void (*give_back)(void *mem, size_t n)) {
+  rn_forward_tidy(((struct rn_proxy *)self)->forward, give_back);
+}
+
 const struct rn_module rn_module_proxy = {
   .name = "forwarding",
   .shared_bytes = shared_bytes,
@@ -676,6 +680,7 @@ const struct rn_module rn_module_proxy = {
   .message = message,
   .configure = configure,
   .publish = publish,
+  .tidy = tidy,
   .turn = turn,
   .sleep = proxy_sleep,
   .awake = awake,

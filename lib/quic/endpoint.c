@@ -294,6 +294,8 @@ uint64_t rn_quic_fail_every(struct rn_quic *q, enum rn_quic_pool pool, uint32_t 
 }
 
 size_t rn_quic_give_back(struct rn_quic *q, void (*give_back)(void *mem, size_t n)) {
+  rn_slab_tidy(q->bulk_segs, clock_ns(q), give_back);
+  rn_slab_tidy(q->long_segs, clock_ns(q), give_back);
   return rn_heap_give_back(q->heap, give_back) + rn_aead_pool_give_back(q->aead, give_back) +
          heavy_give_back(q, give_back);
 }

@@ -9,6 +9,7 @@
 #include "util/err.h"
 #include "util/layout.h"
 #include "util/list.h"
+#include "util/peak.h"
 #include "util/refuse.h"
 
 #include <string.h>
@@ -20,9 +21,6 @@
 #define TAG_BARE   0x20u
 #define TAG_ORDER  0x1fu
 #define PAGE       ((uintptr_t)4096)
-#define GIVE_MOST  ((size_t)4 << 20) /* given back per call: the caller's other work waits */
-#define PEAK_BYTES ((size_t)256 << 10)
-#define PEAK_NS    UINT64_C(2000000000)
 
 struct rn_buddy {
   uint8_t *base;
@@ -118,7 +116,7 @@ void *rn_buddy_alloc(struct rn_buddy *b, size_t bytes, size_t *room) {
   }
   b->tags[idx] = (uint8_t)(TAG_TAKEN | want);
   b->in_use += b->block << want;
-  if (b->in_use > PEAK_BYTES)
+  if (b->in_use > RN_PEAK_BYTES)
     b->has_peak = true;
   if (b->top < idx + ((size_t)1 << want))
     b->top = idx + ((size_t)1 << want);
@@ -159,13 +157,13 @@ static size_t give_pages(struct rn_buddy *b, size_t idx, void (*give_back)(void 
   return from < to ? to - from : 0;
 }
 
-/* Splits a free block until it has at most GIVE_MOST bytes. */
+/* Splits a free block until it has at most RN_PEAK_STEP_BYTES bytes. */
 static void split(struct rn_buddy *b, size_t idx) {
   unsigned int order = b->tags[idx] & TAG_ORDER;
-  if (b->block << order <= GIVE_MOST)
+  if (b->block << order <= RN_PEAK_STEP_BYTES)
     return;
   (void)unfree(b, idx);
-  while (order > 0 && b->block << order > GIVE_MOST) {
+  while (order > 0 && b->block << order > RN_PEAK_STEP_BYTES) {
     order--;
     put_free(b, idx + ((size_t)1 << order), order, 0);
   }
@@ -176,7 +174,7 @@ size_t rn_buddy_give_back(struct rn_buddy *b, size_t keep, void (*give_back)(voi
   const size_t all = b->blocks * b->block;
   size_t given = 0;
   for (unsigned int order = ORDERS; order-- > 0;) {
-    while (given < GIVE_MOST && all - b->in_use - b->bare > keep &&
+    while (given < RN_PEAK_STEP_BYTES && all - b->in_use - b->bare > keep &&
            !rn_list_empty(&b->free[order])) {
       const size_t idx = (size_t)((uint8_t *)b->free[order].next - b->base) / b->block;
       if ((b->tags[idx] & TAG_BARE) != 0)
@@ -203,10 +201,11 @@ void rn_buddy_give_back_all(struct rn_buddy *b, void (*give_back)(void *mem, siz
 void rn_buddy_tidy(struct rn_buddy *b, uint64_t now_ns, void (*give_back)(void *mem, size_t n)) {
   if (b->has_peak) {
     b->has_peak = false;
-    b->tidy_ns = now_ns + PEAK_NS;
+    b->tidy_ns = now_ns + RN_PEAK_NS;
     b->untidy = b->top;
   }
-  const size_t step = GIVE_MOST / b->block, least = b->untidy > step ? b->untidy - step : 0;
+  const size_t step = RN_PEAK_STEP_BYTES / b->block,
+               least = b->untidy > step ? b->untidy - step : 0;
   while (now_ns >= b->tidy_ns && b->untidy > least) {
     size_t idx = b->untidy - 1;
     while (b->tags[idx] == TAG_INSIDE)

@@ -17,6 +17,8 @@ struct rn_slab {
   uint32_t in_use;
   uint64_t failures; /* takes refused */
   struct rn_refusals refusals;
+  uint32_t touched; /* rn_slab_tidy: objects from here on have no pages, unless they are in use */
+  uint64_t tidy_ns; /* when the pages of the last peak go back */
 };
 
 /* Bytes needed, 64-byte aligned; 0 when obj_bytes is 0 or above 1 MiB, or count is 0. */
@@ -29,6 +31,10 @@ int rn_slab_init(void *mem, size_t obj_bytes, uint32_t count, struct rn_slab **o
 /* For tests: from now on, refuses every n-th take, as if the limit were reached; 0: none. Returns
  * how many were refused since the last call. */
 uint64_t rn_slab_fail_every(struct rn_slab *s, uint32_t n);
+
+/* Call this several times a second. While no object is taken, gives back the pages beyond the first
+ * 256 KiB, 4 MiB at a time, from 2 s after they were last needed. */
+void rn_slab_tidy(struct rn_slab *s, uint64_t now_ns, void (*give_back)(void *mem, size_t n));
 
 /* An object, 64-byte aligned, content undefined; NULL when all are taken. */
 static inline void *rn_slab_take(struct rn_slab *s) {

@@ -526,6 +526,10 @@ const struct rn_quic_stream_events fwd_worker_streams = { .data = worker_data,
                                                           .prefetch = fwd_prefetch,
                                                           .closed = worker_closed };
 
+void rn_forward_tidy(struct rn_forward *f, void (*give_back)(void *mem, size_t n)) {
+  rn_slab_tidy(f->chunks, forward_now(f), give_back);
+}
+
 /* ---- counters ---- */
 
 const struct rn_forward_stats *rn_forward_stats(const struct rn_forward *f) {

@@ -229,6 +229,8 @@ void rn_forward_drain(struct rn_forward *f);
 /* For its counters. */
 struct rn_dispatch *rn_forward_dispatch(struct rn_forward *f);
 
+/* rn_slab_tidy, for the buffers. */
+void rn_forward_tidy(struct rn_forward *f, void (*give_back)(void *mem, size_t n));
 /* The counters so far; the pointer stays valid. */
 const struct rn_forward_stats *rn_forward_stats(const struct rn_forward *f);
 /* For tests: from now on, refuses every n-th call object (or buffer) as if the limit were reached;
