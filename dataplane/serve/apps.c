@@ -411,8 +411,17 @@ static uint32_t serve(struct apps *a, struct attached *app, bool look) {
     work += linger(a, app);
   if (app->offered > 0 && app->state == APP_OPEN)
     work += apps_room_resume(a, app);
-  if (app->state == APP_OPEN && (!rn_list_empty(&app->due) || app->wants_room))
+  /* Calls and items take turns at the room in a full ring, because either could fill all of it. */
+  if (!rn_list_empty(&app->ready) && app->calls_go_first) {
+    const uint32_t given = apps_queue_give_ready(a, app);
+    app->calls_go_first = given == 0;
+    work += given;
+  }
+  if (app->state == APP_OPEN && (!rn_list_empty(&app->due) || app->wants_room)) {
+    const uint64_t sent = app->sent;
     work += apps_say_due(a, app);
+    app->calls_go_first |= app->sent != sent;
+  }
   if (!rn_list_empty(&app->ready))
     work += apps_queue_give_ready(a, app);
   /* After LAST_TURNS its ring was read to the end: later messages were written after the attachment

@@ -117,6 +117,7 @@ struct attached {
   uint8_t state;          /* enum app_state */
   bool reads_up;          /* its messages may be read */
   bool wants_room;        /* DOWN_ROOM is due */
+  bool calls_go_first;    /* messages that were due have taken the last room in the ring */
   bool is_stalled;
   bool takes_context; /* its library knows CALL_WITH */
   bool gives_back;    /* its library knows RETURN */

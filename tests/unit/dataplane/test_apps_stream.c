@@ -57,6 +57,35 @@ static void a_slow_application_holds_the_client_up(void **state) {
   assert_int_equal(o.done, 1);
 }
 
+/* The application reads a full ring in each turn, and the streams have items for many more. */
+static void items_that_fill_the_ring_do_not_starve_a_call(void **state) {
+  enum { STREAMS = 4, ITEMS = 600 };
+  static struct outcome of_streams[STREAMS], o;
+  struct rn_rpc_client_call *streams[STREAMS];
+  (void)state;
+  struct fake_app *f = attach_app(0);
+  for (size_t i = 0; i < STREAMS; i++)
+    streams[i] = stream(&of_streams[i]);
+  f->holds = f->is_deaf = true;
+  for (uint32_t i = 0; i < STREAMS * ITEMS; i++)
+    send_item(streams[i / ITEMS], i % ITEMS, 2);
+  turns(20);
+  ask("app.echo", 32, &o);
+  turns(10);
+  assert_int_equal(f->count, STREAMS);
+  f->is_deaf = false;
+  for (int i = 0; i < 3; i++)
+    turn_all();
+  const uint32_t early = f->count;
+  f->holds = false;
+  for (size_t i = 0; i < STREAMS; i++)
+    assert_int_equal(rn_rpc_client_send_end(streams[i]), RN_OK);
+  turns(1000);
+  for (size_t i = 0; i < STREAMS; i++)
+    assert_int_equal(of_streams[i].items, ITEMS);
+  assert_int_equal(early, STREAMS + 1);
+}
+
 static void a_stream_waits_for_an_application_too(void **state) {
   static struct outcome o;
   (void)state;
@@ -323,6 +352,7 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     T(items_go_both_ways_in_order),
     T(a_slow_application_holds_the_client_up),
+    T(items_that_fill_the_ring_do_not_starve_a_call),
     T(a_stream_waits_for_an_application_too),
     T(a_stream_ends_with_its_application),
     T(silent_streams_leave_places_for_others),
