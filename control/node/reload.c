@@ -453,10 +453,12 @@ static int load_offer(struct rn_node *n, const struct rn_parent_msg *m, const in
   if (err == RN_OK)
     err =
         load_certs(n, *config != NULL ? &(*config)->of.now : n->cfg, sorted, certs, why, why_bytes);
-  if (err == RN_OK && *config != NULL)
+  if (err == RN_OK && *config != NULL) {
+    const struct rn_topo_blobs used = rn_certs_texts(&n->certs), offered = rn_certs_texts(certs);
     (*config)->report =
-        rn_reload_report(n->cfg, &(*config)->of, certs, (m->arg & RN_PARENT_OFFER_LOOK) != 0,
-                         &(*config)->report_bytes);
+        rn_reload_report(n->cfg, &(*config)->of, certs, !same_texts(&used, &offered),
+                         (m->arg & RN_PARENT_OFFER_LOOK) != 0, &(*config)->report_bytes);
+  }
   for (uint32_t i = 0; i < RN_PARENT_OFFER_FDS; i++) {
     if (sorted[i] >= 0)
       close(sorted[i]);

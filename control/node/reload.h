@@ -76,6 +76,6 @@ bool rn_reload_is_current(const struct rn_node *n, uint32_t lcore_idx);
 /* The answer for rpcnetctl reload: what changes from `before`, and when; and the warnings. certs:
  * those of next. The caller must free it. NULL: out of memory. */
 char *rn_reload_report(const struct rn_config *before, const struct rn_config_reload *next,
-                       const struct rn_certs *certs, bool look, size_t *len);
+                       const struct rn_certs *certs, bool certs_are_new, bool look, size_t *len);
 /* Logs the same, and returns how many keys wait for the next start of the node. */
 uint32_t rn_reload_log(const struct rn_config *before, const struct rn_config_reload *next);

@@ -33,11 +33,12 @@ static void add_change(void *ctx, const struct rn_config_change *c) {
 }
 
 char *rn_reload_report(const struct rn_config *before, const struct rn_config_reload *next,
-                       const struct rn_certs *certs, bool look, size_t *len) {
+                       const struct rn_certs *certs, bool certs_are_new, bool look, size_t *len) {
   char warning[RN_CERTS_WARNING_BYTES];
   yyjson_mut_val *result;
   struct report r = { .doc = rn_status_answer(&result) };
   yyjson_mut_obj_add_bool(r.doc, result, "in_force", !look);
+  yyjson_mut_obj_add_bool(r.doc, result, "new_certificates", certs_are_new);
   r.changes = yyjson_mut_obj_add_arr(r.doc, result, "changes");
   rn_config_diff(before, &next->file, add_change, &r);
   yyjson_mut_val *warnings = yyjson_mut_obj_add_arr(r.doc, result, "warnings");

@@ -312,8 +312,12 @@ void rn_ctl_print_reload(FILE *out, yyjson_val *r) {
     fprintf(out, "%-34s %-28s %s\n", text(c, "key"), change, when);
   }
   rn_ctl_print_warnings(out, r, "");
+  const bool has_certs = yyjson_get_bool(yyjson_obj_get(r, "new_certificates"));
+  if (has_certs)
+    fprintf(out, "new certificates or trust anchors %s\n",
+            in_force ? "are in use" : "would be used");
   if (count == 0)
-    fprintf(out, "nothing has changed\n");
+    fprintf(out, "%s has changed\n", has_certs ? "no key of the configuration" : "nothing");
   else if (in_force)
     fprintf(out, "%zu of %zu changes are in force%s\n", count - waiting, count,
             waiting > 0 ? "; the others wait for the next start of the node" : "");
