@@ -4,10 +4,12 @@
  *   grpc-echo client ADDRESS:PORT CERT CONNECTIONS OUTSTANDING PAYLOAD RATE WARMUP_S SECONDS [--cue]
  *
  * Both use one thread and one completion queue, which is gRPC's quickest way on one core. RATE: calls
- * offered a second; 0: a call is made as soon as another has its answer. The client prints the same
+ * offered a second; 0: a call is made as soon as another has its answer. With a rate, a second thread
+ * starts the calls, because a wait of gRPC lasts whole milliseconds. The client prints the same
  * figures as rpcnet-bench --json, and has the same option --cue. */
 #include "grpc_setup.hh"
 
+#include <sys/prctl.h>
 #include <sys/resource.h>
 
 #include <algorithm>
@@ -17,6 +19,7 @@
 #include <iostream>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 namespace {
@@ -27,7 +30,7 @@ constexpr int kWaitingCalls = 256; // requests that can arrive at once
 
 /* One call: waits for a request, answers it, and deletes itself. */
 class Served {
- public:
+public:
   Served(peers::Echo::AsyncService *service, grpc::ServerCompletionQueue *queue)
       : service_(service), queue_(queue), responder_(&context_) {
     service->RequestCall(&context_, &message_, &responder_, queue, queue, this);
@@ -43,7 +46,7 @@ class Served {
     responder_.Finish(message_, grpc::Status::OK, this);
   }
 
- private:
+private:
   peers::Echo::AsyncService *service_;
   grpc::ServerCompletionQueue *queue_;
   grpc::ServerContext context_;
@@ -92,7 +95,8 @@ struct Call {
 double cpu_s() {
   rusage u;
   getrusage(RUSAGE_SELF, &u);
-  return double(u.ru_utime.tv_sec + u.ru_stime.tv_sec) + double(u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1e6;
+  return double(u.ru_utime.tv_sec + u.ru_stime.tv_sec) +
+         double(u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1e6;
 }
 
 int call(char **args, bool cue) {
@@ -105,13 +109,6 @@ int call(char **args, bool cue) {
   peers::Octets request;
   request.set_data(std::string(size_t(payload), 'x'));
   grpc::CompletionQueue queue;
-  std::vector<Call> calls(size_t(connections) * size_t(outstanding));
-  std::vector<Call *> idle;
-  for (size_t i = 0; i < calls.size(); i++) {
-    calls[i].stub = stubs[i % stubs.size()].get();
-    idle.push_back(&calls[i]);
-  }
-  const auto gap = std::chrono::duration_cast<Clock::duration>(Seconds(rate > 0 ? 1 / rate : 0));
   const Seconds warmup = cue ? until_cue() : Seconds(atof(args[6]));
   const auto start = Clock::now();
   const auto from = start + std::chrono::duration_cast<Clock::duration>(warmup);
@@ -119,19 +116,23 @@ int call(char **args, bool cue) {
   std::vector<double> took_us;
   uint64_t errors = 0;
   double cpu = -1;
-  auto due = start;
+  for (size_t i = 0; rate <= 0 && i < size_t(connections) * size_t(outstanding); i++)
+    (new Call{ stubs[i % stubs.size()].get() })->start(request, &queue, start);
+  std::thread offers([&] {
+    prctl(PR_SET_TIMERSLACK, 1);
+    for (size_t i = 0; rate > 0; i++) {
+      const auto due =
+          start + std::chrono::duration_cast<Clock::duration>(Seconds(double(i) / rate));
+      std::this_thread::sleep_until(due);
+      (new Call{ stubs[i % stubs.size()].get() })->start(request, &queue, due);
+    }
+  });
   for (auto now = start; now < until; now = Clock::now()) {
     if (cpu < 0 && now >= from)
       cpu = cpu_s();
-    for (; !idle.empty() && (rate <= 0 || due <= now); due += gap) {
-      idle.back()->start(request, &queue, rate > 0 ? due : now);
-      idle.pop_back();
-    }
-    /* With a fixed rate the client polls between calls, because gRPC's timers only count
-     * milliseconds. */
     void *tag;
     bool ok;
-    const auto wait = std::chrono::system_clock::now() + std::chrono::milliseconds(rate > 0 ? 0 : 100);
+    const auto wait = std::chrono::system_clock::now() + std::chrono::milliseconds(100);
     if (queue.AsyncNext(&tag, &ok, wait) != grpc::CompletionQueue::GOT_EVENT)
       continue;
     auto *done = static_cast<Call *>(tag);
@@ -140,14 +141,21 @@ int call(char **args, bool cue) {
       errors++;
     else if (end >= from && end < until)
       took_us.push_back(std::chrono::duration<double, std::micro>(end - done->due).count());
-    idle.push_back(done);
+    if (rate > 0)
+      delete done;
+    else
+      done->start(request, &queue, end);
   }
   const double seconds = atof(args[7]), used = 100 * (cpu_s() - cpu) / seconds;
   std::sort(took_us.begin(), took_us.end());
-  auto us = [&](double q) { return took_us.empty() ? 0 : took_us[size_t(double(took_us.size()) * q)]; };
-  printf("{\"seconds\": %.3f, \"rps\": %.0f, \"calls\": %zu, \"errors\": %llu, \"p50_us\": %.1f, \"p99_us\": %.1f, "
+  auto us = [&](double q) {
+    return took_us.empty() ? 0 : took_us[size_t(double(took_us.size()) * q)];
+  };
+  printf("{\"seconds\": %.3f, \"rps\": %.0f, \"calls\": %zu, \"errors\": %llu, \"p50_us\": %.1f, "
+         "\"p99_us\": %.1f, "
          "\"p999_us\": %.1f, \"client_cpu_pct\": %.1f}\n",
-         seconds, double(took_us.size()) / seconds, took_us.size(), (unsigned long long)errors, us(0.5), us(0.99), us(0.999), used);
+         seconds, double(took_us.size()) / seconds, took_us.size(), (unsigned long long)errors,
+         us(0.5), us(0.99), us(0.999), used);
   fflush(stdout);
   _exit(0); /* calls are still in flight */
 }
@@ -161,6 +169,7 @@ int main(int argc, char **argv) {
   if ((argc == 10 || cue) && std::string(argv[1]) == "client")
     return call(argv + 2, cue);
   std::cerr << "usage: grpc-echo server ADDRESS:PORT CERT KEY\n"
-               "       grpc-echo client ADDRESS:PORT CERT CONNECTIONS OUTSTANDING PAYLOAD RATE WARMUP_S SECONDS [--cue]\n";
+               "       grpc-echo client ADDRESS:PORT CERT CONNECTIONS OUTSTANDING PAYLOAD RATE "
+               "WARMUP_S SECONDS [--cue]\n";
   return 2;
 }

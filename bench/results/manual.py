@@ -1,17 +1,16 @@
 """docs/benchmarks.md: what the stored results say about each use. tables.md has all their figures."""
 from figures import markdown
 from layout import MADE_BY, link
-from run_tables import LATE_CLIENT
 from sizing import BUSY_KIB, IDLE_KIB, MIXED_KIB
 from stored import CRATE, MEMORY, Run, further_busy_bytes, octets
-from summary import (AT_SATURATION, ATTACHED, GATEWAY_LARGE, GATEWAY_SMALL, HANDSHAKES, NO_RESULT, PATH_CROWD, PATH_LARGE, PATH_SMALL, PYTHON, STACKS, TUNED, Results, Row,
-                     whole_path)
-from table_page import CLOSED_CASE, GUIDE, guide_rows
-from targets import BULK, CROWD, KILO, LONE, WAYS
+from summary import (AT_RATE, AT_SATURATION, ATTACHED, BULK_TAIL, GATEWAY_LARGE, GATEWAY_SMALL, HANDSHAKES, LIGHT_TAIL, NO_RESULT, PATH_CROWD, PATH_LARGE, PATH_SMALL, PYTHON,
+                     SHARE, TITLES, TUNED, Results, Row, guide_cells, rate_cells, whole_path)
+from table_page import GUIDE, INFERRED
+from targets import ANCHORS, BULK, BULK_CLIENTS, CROWD, HANDSHAKING, KILO, LONE, OFFERED, WHOLE_GUIDE
 
 TABLES = "../bench/results/tables.md"
 DIRECT, STREAMS, JOBS, SERVICERS = "Direct calls to an application", "Streams on long and lossy links", "Slow handlers under overload", "Gateway with Python servicers"
-BYPASSED, DETECTION = "Whole path with the kernel bypassed", "Failure detection, simulated"
+BYPASSED, DETECTION, BESIDE = "Whole path with the kernel bypassed", "Failure detection, simulated", "Small calls beside other work"
 LIGHT, TWICE = "1,000 calls/s, 32 B", "2x the capacity"
 GRPC = {"grpc": "gRPC"}
 GRPCIO = {"grpcio, threads": "grpcio", "grpcio, asyncio": "grpcio"}
@@ -91,23 +90,20 @@ With {full(BYPASSED, "the kernel bypassed")} over virtio, the path makes {crowd}
 
 
 def guide(r: Results) -> str:
-    shown = [0, 1, *(2 + list(WAYS).index(way) for way in ("node", "forwarded"))]
-    titles, *rows = ([row[i] for i in shown] for row in guide_rows(r.run) if row[0] in ("what", "172,000 offered: calls a second", "172,000 offered: p50", "172,000 offered: p99"))
     return f"""### {GUIDE}
 
-The crate's guide gives figures for 172,000 calls a second. Here they are offered to the built-in echo of three workers, which share the machine with their clients. \
-The crate's director only names workers, so the guide means direct calls.
+The crate's director only names workers, so its guide means direct calls. {INFERRED}
 
-{markdown(titles, rows)}
+{markdown(TITLES, guide_cells(r))}
 
-{CLOSED_CASE} The full tables have {full(GUIDE, "all claims of the guide")}."""
+In the first row, {full(SHARE, "node and application")} use {r.value(SHARE, WHOLE_GUIDE, "node", "cpu_pct")} of their one core. \
+Through a director, the same rate to the built-in echo of three workers has a p99 of {r.value("Clusters", OFFERED, "forwarded", "p99_us")}. The full tables have {full(GUIDE, "all claims of the guide")}."""
 
 
 def latency(r: Results) -> str:
-    rows = r.table(
-        Row("Direct, 1,000 offered a second: median", DIRECT, LIGHT, "p50_us", peers=CRATE),
-        Row("The same: p99", DIRECT, LIGHT, "p99_us", peers=CRATE),
-        Row("The whole path, one call at a time: median", "Whole path beside peers", LONE, "p50_us", peers=STACKS))
+    rows = markdown(TITLES, [r.cells(LIGHT_TAIL), r.cells(LIGHT_TAIL._replace(what="The same: median", key="p50_us")), rate_cells(r), r.cells(BULK_TAIL),
+                             r.cells(Row("Direct calls, 1,000 offered a second: median", DIRECT, LIGHT, "p50_us"))])
+    idle, *beside = (r.value(BESIDE, case, "node", "p99_us") for case in ("nothing", HANDSHAKING, BULK_CLIENTS, ANCHORS))
     links = r.table(
         Row("One stream at 100 ms and 200 Mbit/s: share of the link's rate", STREAMS, "100 ms, down", "link_pct", peers=GRPC),
         Row("The same at 20 ms, 50 Mbit/s and 2 % loss", STREAMS, "2 % loss, down", "link_pct", peers=GRPC),
@@ -115,12 +111,14 @@ def latency(r: Results) -> str:
         Row("Lone small calls on that lossy link: p99", "Small calls on a lossy link", "2 % loss, lone calls", "p99_us"))
     return f"""## Latency
 
-These calls have 32 bytes, and an application answers them. At 1,000 calls a second, all servers sleep between calls. \
-When calls follow each other at once, nodes poll and the peers sleep, which favours rpcnet.
+These calls have 32 bytes, come in an open loop, and an application answers them. On {full(AT_RATE, "the whole path")}, the clients and ten workers share one core, which limits the rate.
 
 {rows}
 
-The first two rows leave gRPC out. {LATE_CLIENT}
+![The p99 of small calls against their rate, for rpcnet, NATS and HAProxy with gRPC](latency.svg)
+
+A spinning lcore answers small calls with a p99 of {idle}. {full(BESIDE, "Beside other work")}, that becomes {beside[0]} with 128 handshakes at a time, \
+{beside[1]} with 32 clients that make calls of 100 KB, and {beside[2]} while reloads change its trust anchors.
 
 {guide(r)}
 

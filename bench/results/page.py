@@ -5,7 +5,7 @@ from pathlib import Path
 import gossip
 from charts import lines, short, short_time
 from figures import Figure, count, spread, time_of, was_idle
-from targets import PATH_PEERS, PROXIES, WAYS, claims, octets, of_run, percent, times
+from targets import PATH_PEERS, PROXIES, RATE_PEERS, WAYS, claims, octets, of_run, percent, times
 
 NAMES = {"node": "this node", "published": "Rust crate", "s2n-quic": "s2n-quic alone", "grpc": "gRPC C++, TLS", "forwarded": "through our director", "quic": "QUIC and TLS",
          "calls": "with RPC", "straight": "worker alone", "beside": "worker beside its client", "jumbo": "this node, MTU 9000", "earlier": "earlier build",
@@ -23,6 +23,7 @@ PEERS = ("node", "published", "s2n-quic", "grpc")
 PLOTS = (
     ("Latency against load: p50", "calls offered a second", "load", [(who, "p50_us", NAMES[who]) for who in PEERS], short, short_time, time_of, False),
     ("Latency against load: p99", "calls offered a second", "load", [(who, "p99_us", NAMES[who]) for who in PEERS], short, short_time, time_of, False),
+    ("The whole path with 1,000 clients: p99", "calls offered a second", "rate", [(who, "p99_us", NAMES[who]) for who in ("node", *RATE_PEERS)], short, short_time, time_of, False),
     ("Calls per core and second, by calls in flight", "calls in flight on one connection", "outstanding", PER_CORE, short, short, count, False),
     ("Calls per core and second, by connections", "connections, 16 calls in flight on each", "connections", PER_CORE, short, short, count, False),
     ("Calls per core and second, by size", "bytes of the request, and of the answer", "payloads", PER_CORE, short, short, count, False),
@@ -38,7 +39,7 @@ def series(cases, wanted):
     for who, figure, name in wanted:
         places = [(float(case.removesuffix(" workers")), ways[who]) for case, ways in cases.items() if case.removesuffix(" workers").isdigit() and ways.get(who, {}).get(figure, {}).get("min")]
         if places:
-            yield "node" if who in DASHED else who, name, name == BUSY or who in DASHED, sorted((x, Figure(**m[figure])) for x, m in places)
+            yield "node" if who in DASHED else who.partition(",")[0], name, name == BUSY or who in (*DASHED, "nats, asap"), sorted((x, Figure(**m[figure])) for x, m in places)
 
 
 def legend(all_series):
@@ -87,8 +88,8 @@ def gossip_plots(path):
 
 # For each figure: the title of its column, and the function that formats a value.
 COLUMNS = {
-    "gbit_per_s": ("Gbit/s", count), "gbit_per_core": ("Gbit/s per core", count), "aead_pct": ("of AES-GCM alone", percent), "beside_per_s": ("large calls a second", count),
-    "rps": ("per second", count), "rps_per_core": ("per core", count), "rps_per_busy_core": ("per busy core", count), "p50_us": ("p50", time_of), "p99_us": ("p99", time_of),
+    "gbit_per_s": ("Gbit/s", count), "gbit_per_core": ("Gbit/s per core", count), "aead_pct": ("of AES-GCM alone", percent), "other_per_s": ("other work a second", count), "beside_per_s": ("large calls a second", count),
+    "rps": ("per second", count), "rps_per_core": ("per core", count), "rps_per_busy_core": ("per busy core", count), "p50_us": ("p50", time_of), "p90_us": ("p90", time_of), "p99_us": ("p99", time_of),
     "p999_us": ("p99.9", time_of), "errors": ("errors", "{:.0f}".format), "cpu_pct": ("server's core", percent), "busy_pct": ("busy", percent), "client_cpu_pct": ("client's core", percent),
     "client_busy_pct": ("client busy", percent), "busy_ns": ("busy time", "{:.0f} ns".format), "by_application_ns": ("by an application", "{:.0f} ns".format), "application_pct": ("against built-in", percent),
     "added_p50_us": ("it adds, p50", time_of), "added_p99_us": ("it adds, p99", time_of),

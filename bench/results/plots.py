@@ -4,10 +4,10 @@ from itertools import accumulate
 from typing import Any
 
 import further_tables
-from charts import HEIGHT, WIDTH, lines
-from figures import Figure, count, spread
+from charts import HEIGHT, WIDTH, lines, short_time
+from figures import Figure, count, spread, time_of
 from stored import NODE, PEERS, PER_CPU, Run, octets
-from targets import PROXIES
+from targets import PROXIES, RATE_PEERS
 
 # The plot has a background of its own, so it is legible even where its viewer's theme is not the system's.
 STYLE = """
@@ -32,7 +32,8 @@ text { font: 14px sans-serif; fill: #1f2328 }
 """
 SERVERS = {**NODE, **PROXIES, **PEERS}
 # The classes of a series, where they differ from its key. A variant has its server's colour, and is dashed.
-CLASSES = {"direct": "node", "forwarded": "node variant", "gateway": "s2n-quic", "grpcio": "grpc", "haproxy-tuned": "haproxy variant", "haproxy, tuned": "haproxy variant"}
+CLASSES = {"direct": "node", "forwarded": "node variant", "gateway": "s2n-quic", "grpcio": "grpc", "haproxy-tuned": "haproxy variant", "haproxy, tuned": "haproxy variant",
+           "haproxy, grpc": "haproxy", "nats": "s2n-quic variant", "nats, asap": "s2n-quic"}
 SIZE_AXIS = "payload of a call, 16 in flight"
 TITLE, LEGEND = 36, 36  # heights, in pixels
 
@@ -46,8 +47,12 @@ def panel(left: int, title: str, x_title: str, by_size: dict[int, dict[str, Any]
 
     series = [(CLASSES.get(who, who), name, False, points) for who, name in SERVERS.items() if (points := [point(size, ways[who]) for size, ways in by_size.items() if who in ways])]
     if not series:
-        return f'<text x="{left + WIDTH // 2}" y="{TITLE + HEIGHT // 2}" text-anchor="middle">{title}: no result</text>'
+        return no_result(left, title)
     return titled(left, title, lines(title, x_title, series, octets, how=lambda f: spread(vars(f), count), linear_y=in_gigabits))
+
+
+def no_result(left: int, title: str) -> str:
+    return f'<text x="{left + WIDTH // 2}" y="{TITLE + HEIGHT // 2}" text-anchor="middle">{title}: no result</text>'
 
 
 def titled(left: int, title: str, drawn: str) -> str:
@@ -74,6 +79,17 @@ def run_plot(run: Run) -> str:
     drawn = {who: name for who, name in SERVERS.items() if any(who in ways for ways in (*forwarded.values(), *direct.values()))}
     return sheet([panel(0, "Calls forwarded per CPU second (log scale)", SIZE_AXIS, forwarded, False),
                   panel(WIDTH, "Built-in echo beside handlers: Gbit per CPU second", SIZE_AXIS, direct, True)], drawn)
+
+
+def latency_plot(run: Run) -> str:
+    names, cases = NODE | RATE_PEERS, run["medians"].get("rate", {})
+
+    def by_rate(left: int, title: str, key: str) -> str:
+        series = [(CLASSES.get(who, who), name, False, points) for who, name in names.items()
+                  if (points := [(int(per_s), Figure(**ways[who][key])) for per_s, ways in cases.items() if who in ways])]
+        return titled(left, title, lines(title, "calls that 1,000 clients offer a second", series, y_text=short_time, how=lambda f: spread(vars(f), time_of))) if series else no_result(left, title)
+
+    return sheet([by_rate(0, "Through a director, proxy or broker: p99", "p99_us"), by_rate(WIDTH, "The same: median", "p50_us")], names)
 
 
 def overload_plot() -> str:

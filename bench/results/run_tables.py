@@ -2,7 +2,7 @@
 from figures import count, time_of
 from stored import (BITS, CLIENT_BUSY, CLOSED_LOOP, CRATE, EARLIER, MEMORY, NODE, P50, P99, PEERS, PER_BUSY, PER_CPU, RATE, TAIL, WALL_RATE, Cases, Quantity, Run, Table,
                     nanoseconds, octets)
-from targets import LONE, PATH_PEERS, PROXIES, percent, times
+from targets import LONE, PATH_PEERS, PROXIES, RATE_PEERS, percent, times
 
 DIRECTOR_TICK = {"tick": "with `lcores.tick: 500us`"}
 NODE_TICK = {"tick": "with `lcores.tick: 200us`"}
@@ -10,7 +10,6 @@ PATH_CASE = "clients x in flight, payload"
 DIRECTOR_US = Quantity("director_us", "director", time_of)
 STAGES = (DIRECTOR_US, Quantity("worker_us", "worker", time_of), Quantity("application_us", "application", time_of), Quantity("servers_us", "all servers", time_of))
 BUILT_IN = "rpcnet answers with its built-in echo, which is less work than the handlers of the peers do."
-LATE_CLIENT = "gRPC's latency at a fixed rate comes mostly from our client, `bench/peers/grpc_echo.cc`, so do not take it for that of gRPC."
 LINK_SHARE = Quantity("link_pct", "goodput", percent, True)
 CPU_USE = Quantity("cpu_pct", "use of a core", "{:.0f} %".format, compared=False)
 # The title of each row of the part lcores, by its case and who was measured.
@@ -73,7 +72,7 @@ def path_tables(run: Run) -> list[Table]:
 def direct_tables(run: Run) -> list[Table]:
     return [
         table(run, "handlers", "Direct calls to an application", "A handler returns the payload in each server. Ours is an application in C, which shares its node's core, "
-              "and the CPU time of both counts. The 1,000 calls a second are an open load, under which all servers sleep between calls. " + LATE_CLIENT, "in flight, payload",
+              "and the CPU time of both counts. The 1,000 calls a second are an open load, under which all servers sleep between calls.", "in flight, payload",
               (*CLOSED_LOOP, CLIENT_BUSY), peers={**CRATE, "grpc": "gRPC"}),
         table(run, "outstanding", "Calls in flight", f"One connection keeps a fixed number of calls in flight. {BUILT_IN} With one call in flight the node never sleeps, "
               "while the peers do. [Open load](#open-load) has the latency of a node that sleeps too.",
@@ -84,7 +83,7 @@ def direct_tables(run: Run) -> list[Table]:
         table(run, "vhost_user", "Shared memory", "The driver is `vhost_user`, so no packet passes through the kernel. There is one connection.",
               "in flight, payload", (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, *BITS, CLIENT_BUSY), peers={}),
         table(run, "load", "Open load", "Four connections offer calls at a fixed rate, and latency counts from the time at which a call was due. "
-              "`peak` is a closed loop with 64 calls in flight on each connection. A peer is not offered more than its own peak, and only rpcnet is offered 172,000. " + LATE_CLIENT,
+              "`peak` is a closed loop with 64 calls in flight on each connection. A peer is not offered more than its own peak, and only rpcnet is offered 172,000.",
               "offered per second", (WALL_RATE, P50, TAIL, CPU_USE), {**NODE, **NODE_TICK}, {**EARLIER, **PEERS}),
         table(run, "clients", "Many clients", "Each client has a connection, a UDP port and one call in flight. One thread plays all clients. Each round "
               "has a new server, and memory is the growth of its resident set for each client, which includes fixed costs. The node has the limits and the longer "
@@ -100,6 +99,26 @@ def direct_tables(run: Run) -> list[Table]:
     ]
 
 
+def tail_tables(run: Run) -> list[Table]:
+    p90, other = Quantity("p90_us", "p90", time_of), Quantity("other_per_s", "other work a second", count, True)
+    return [
+        table(run, "rate", "Latency against rate", "1,000 clients offer calls to the whole path with ten workers, evenly and in turn. Director, proxy or broker has one core, "
+              "and all else shares the other, which limits the rate. Each stack has a load generator with one thread, and HAProxy has its default buffers. "
+              "A stack whose p99 is above 10 ms is offered no higher rate. The use of a core is the sum of all servers.", "offered per second",
+              (WALL_RATE, P50, p90, TAIL, CPU_USE), peers={**EARLIER, **RATE_PEERS}),
+        table(run, "path_beside", "Whole path beside large calls", "One client offers 2,000 small calls a second to the whole path with one worker. "
+              "Another keeps four calls of 1 MB in flight, or one, and shares the first one's core at idle priority.", "beside", (P50, p90, TAIL, other), peers={**EARLIER, **PATH_PEERS}),
+        table(run, "beside", "Small calls beside other work", "One client offers 2,000 small calls a second to the built-in echo of an lcore with `lcores.idle: spin`. "
+              "The other clients share its core at idle priority. They make 128 handshakes at a time, or calls of 100 KB or 1 MB. "
+              "Changing anchors are repeated reloads, each of which changes a system's bundle of CAs in `tls.ca`.", "beside",
+              (P50, p90, TAIL, other), peers=EARLIER, across=True),
+        table(run, "burst", "Clients that call at once", "1,000 clients call an lcore with `lcores.idle: spin` at the same moment. Idle clients have rested for 4 s, "
+              "and those that are awake for 1 s. One thread sends all calls, and its time is part of the latency.", "clients", (P50, TAIL), peers=EARLIER, across=True),
+        table(run, "share", "One worker's share", "Direct clients offer calls to one worker. Its node and its application share a core, and the clients have the other.",
+              "offered per second", (RATE, P50, TAIL, CPU_USE), {**NODE, "virtio": "rpcnet, virtio"}, CRATE),
+    ]
+
+
 def link_tables(run: Run) -> list[Table]:
     streams = {case: ways for case, ways in cases_of(run, "links").items() if case.endswith(("down", "up"))}
     ours = {**NODE, "bbr": "rpcnet with BBR"}
@@ -109,7 +128,7 @@ def link_tables(run: Run) -> list[Table]:
               "gRPC runs over the kernel's TCP. Both use CUBIC, unless the column says BBR. Goodput is the payload's share of the link's rate, after the first 25 round trips. "
               "Each server has a link of its own, and several run at the same time.", "link",
               (LINK_SHARE, Quantity("dropped_pct", "frames that the link's queue drops", percent, compared=False)),
-              {**ours, "forwarded": "rpcnet, forwarded"}, {"grpc": "gRPC", "grpc, bbr": "gRPC with BBR"}, streams),
+              {**ours, "forwarded": "rpcnet, forwarded", "beside": "rpcnet, beside 500 small calls a second"}, {"grpc": "gRPC", "grpc, bbr": "gRPC with BBR"}, streams),
         table(run, "links", "Small calls on a lossy link", "The link has a round trip of 20 ms and 50 Mbit/s, and an application answers. Lone calls come from 16 connections "
               "with one call in flight each.", "load",
               (WALL_RATE, P50, TAIL), ours, {"grpc": "gRPC"}, {case: ways for case, ways in cases_of(run, "links").items() if case.endswith("lone calls")}),
@@ -130,7 +149,7 @@ def cluster_tables(run: Run) -> list[Table]:
                Quantity("busy_ns", "time to choose a worker", nanoseconds), RATE), peers=EARLIER, cases=rows),
         table(run, "guide", "Clusters", "A director, its workers and the clients all share the machine's cores. Direct clients ask the director for a worker, and call "
               "that worker themselves, which is all that the Rust crate offers. There are four connections for each worker, with 16 calls in flight "
-              "on each. The 1,000 clients have one call in flight each, and the 172,000 calls/s are an open load.", "cluster",
+              "on each. The 172,000 calls/s are an open load.", "cluster",
               (RATE, P50, P99), {"node": "rpcnet, direct", "tick": f"direct, {NODE_TICK['tick']}", **forwarded}, direct),
         table(run, "strategies", "One slow worker", "One of three Rust workers takes 5 ms for a call. Twelve connections keep four calls in flight each. "
               "Our director spreads each connection's calls over all workers, while a direct client stays with one worker.", "strategy", (RATE, P50, P99), forwarded, direct),
@@ -139,4 +158,4 @@ def cluster_tables(run: Run) -> list[Table]:
 
 def tables(run: Run) -> list[Table]:
     """The earlier build is among the peers of some. Only targets.md shows it."""
-    return [*path_tables(run), *direct_tables(run), *link_tables(run), *cluster_tables(run)]
+    return [*path_tables(run), *direct_tables(run), *tail_tables(run), *link_tables(run), *cluster_tables(run)]

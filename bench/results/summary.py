@@ -5,8 +5,8 @@ from typing import NamedTuple
 import table_page
 from figures import Figure, count, markdown, spread
 from layout import BETTER, WORSE, cell, listed, verdict
-from stored import CRATE, P99, Quantity, Run
-from targets import BULK, CROWD, KILO, NATS, OFFERED, WITH_GRPC, claims, times
+from stored import CRATE, TAIL, Quantity, Run
+from targets import BESIDE_BULK, BULK, CROWD, KILO, NATS, RATE_PEERS, RATES, TENTH, WHOLE_GUIDE, WITH_GRPC, Found, times
 
 # The whole path is stored as a time and shown as a rate, as its targets are.
 OF_ALL_SERVERS = Quantity("servers_us", "calls per CPU second", lambda us: count(1e6 / us))
@@ -34,11 +34,19 @@ def whole_path(what: str, case: str, saturated: bool = True) -> Row:
 PATH_SMALL = whole_path("Native calls through a director, 1 KB, 16 in flight: calls per CPU second", KILO)
 PATH_LARGE = whole_path("The same with 100 KB", BULK)
 PATH_CROWD = whole_path("The same with 32 B from 1,000 clients", CROWD)
+AT_RATE, SHARE = "Latency against rate", "One worker's share"
+OPEN_STACKS = {who: STACKS[who] for who in RATE_PEERS}
+LIGHT_TAIL = Row(f"1,000 clients offer {RATES[0]:,} small calls a second through a director: p99", AT_RATE, f"{RATES[0]:,}", TAIL.key, peers=OPEN_STACKS)
+BULK_TAIL = Row("Small calls through a director, beside calls of 1 MB: p99", "Whole path beside large calls", BESIDE_BULK, TAIL.key, peers=STACKS)
 PYTHON = Row("Python client and service, one call at a time: calls per CPU second", "Python", "threads, 1", "rps_per_cpu")
 GATEWAY_SMALL = Row("gRPC through the gateway, 32 B, 64 connections: calls per CPU second", "Gateway", "64 connections with 1, 32 B, h2load", "rps_per_core", True)
 GATEWAY_LARGE = Row("The same with 100 KB, 16 in flight on one connection", "Gateway", "16, 100 KB", "rps_per_core", True)
 ATTACHED = Row("An attached gRPC server at 80 % load: CPU time that a call takes on its way", "Existing gRPC servers", "0.8x the capacity", "cpu_us", peers=TUNED)
 HANDSHAKES = Row("Handshakes per CPU second", "Handshakes", "16", "rps_per_core", peers=CRATE)
+
+
+def marked(word: str) -> str:
+    return f"**{word}**" if word == WORSE else word
 
 
 class Results:
@@ -87,7 +95,7 @@ class Results:
             return "-"
         ratio = self.ratio(row, best)
         word = verdict(ratio, self.more_is_better(row))
-        word = f"**{word}**" if word == WORSE else f"{word} at saturation" if word == BETTER and row.saturated else word
+        word = f"{word} at saturation" if word == BETTER and row.saturated else marked(word)
         return f"{word}: {spread(vars(ratio), times)}"
 
     def cells(self, row: Row) -> list[str]:
@@ -103,19 +111,39 @@ class Results:
         return listed(list(dict.fromkeys(f"{run['cores']} cores of {run['cpu']}" for run in (self.run, *table_page.further_runs().values()))))
 
 
-def guide_cells(results: Results) -> list[str]:
-    """The case of the Rust crate's guide that is stored as an open loop. The guide's claim takes the place of the peers."""
-    claim, (direct, *_) = next((claim, ways) for what, claim, ways in claims(results.run["medians"]) if what == "172,000 offered: p99")
-    return ["172,000 calls a second, offered directly to the built-in echo of three workers: p99", cell(results.tables["Clusters"], OFFERED, "node", P99) if direct else NO_RESULT,
-            f"The Rust crate's guide claims {claim}", "-" if not direct else "met" if direct[1] else "**missed**"]
+def rate_cells(results: Results) -> list[str]:
+    what, found = "The highest of their rates with a p99 within 2 ms", Found(results.run["medians"])
+    try:
+        ratio, highest = found.rate_against_best(), {who: found.highest_rate(who).median for who in ("node", *OPEN_STACKS)}
+    except KeyError:
+        return [what, NO_RESULT, NO_RESULT, "-"]
+
+    def best(*some: str) -> str:
+        return count(most) if (most := max(highest[who] for who in some)) else f"below {count(RATES[0])}"
+
+    theirs = "; ".join(f"{name} {best(*(who for who in OPEN_STACKS if OPEN_STACKS[who] == name))}" for name in dict.fromkeys(OPEN_STACKS.values()))
+    return [what, best("node"), theirs, f"{marked(verdict(ratio, True))}: {spread(vars(ratio), times)}"]
+
+
+def guide_cells(results: Results) -> list[list[str]]:
+    """The two cases of the Rust crate's guide. Its claims take the place of the peers."""
+    def cells(what: str, case: str, per_s: int, claim: str, most_us: int) -> list[str]:
+        rate, tail = (results.tables[SHARE].figure(case, "node", key) for key in ("rps", TAIL.key))
+        judged = "-" if not rate or not tail else "met" if rate.median >= 0.99 * per_s and tail.median <= most_us else "**missed**"
+        return [what, cell(results.tables[SHARE], case, "node", TAIL) if tail else NO_RESULT, f"The Rust crate's guide claims {claim}", judged]
+
+    return [cells("172,000 direct calls a second to one worker: p99", WHOLE_GUIDE, 172_000, "2 to 5 ms with three workers", 5000),
+            cells("Ten workers, 1,000 direct clients and 180,000 calls a second: p99, inferred from one worker with a tenth of that", TENTH, 18_000, "2 ms", 2000)]
 
 
 def headline(run: Run) -> str:
     """The README's block. It has at most ten rows, each of which stands for a use."""
     results = Results(run)
-    rows = [*map(results.cells, (PATH_SMALL, PATH_LARGE)), guide_cells(results), *map(results.cells, (PYTHON, GATEWAY_SMALL, GATEWAY_LARGE, ATTACHED, HANDSHAKES))]
+    rows = [*map(results.cells, (PATH_SMALL, PATH_LARGE, BULK_TAIL)), *guide_cells(results), *map(results.cells, (PYTHON, GATEWAY_SMALL, GATEWAY_LARGE, ATTACHED, HANDSHAKES))]
     return f"""{markdown(TITLES, rows)}
 
 The figures are [medians](docs/benchmarks.md#method) from a virtual machine with {results.machines()}, and the range of the rounds is in parentheses. \
 The CPU time of all processes that serve a call counts. A ratio is rpcnet's figure divided by the peer's within each round, and it depends on the machine. {AT_SATURATION}
+
+![The p99 of small calls against their rate, for rpcnet, NATS and HAProxy with gRPC](docs/latency.svg)
 """

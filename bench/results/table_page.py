@@ -4,14 +4,14 @@ from dataclasses import replace
 
 import further_tables
 import run_tables
-from figures import count, markdown, spread, time_of, was_idle
+from figures import count, markdown, spread, was_idle
 from layout import MADE_BY, link, listed, loss_table, section
 from stored import EARLIER, HERE, Run, Table, read
 from targets import WAYS, claims
 
 GUIDE = "The Rust crate's guide"  # a heading of both pages
-CLOSED_CASE = ("The guide's case study has ten workers and 1,000 clients. It is stored only as a closed loop, in which no machine could meet its latency at its rate. "
-               f"With 1,000 calls always in flight, the guide's 180,000 calls a second mean an average latency of {time_of(1e6 * 1000 / 180_000)}, but it claims a p99 of 2 ms.")
+INFERRED = ("The guide's case study has ten workers, 1,000 clients and 180,000 calls a second. Two cores cannot hold that cluster, "
+            "so its figures are inferred from one worker with a tenth of the clients and of the rate.")
 
 
 def tables(run: Run) -> list[Table]:
@@ -51,10 +51,10 @@ def where_grpc_ran(tables: Sequence[Table]) -> str:
 
 
 def guide_rows(run: Run) -> Iterator[list[str]]:
-    """The titles, and then a row for each claim. The case study gets no verdict: see CLOSED_CASE."""
+    """The titles, and then a row for each claim."""
     yield ["what", "the guide", *WAYS.values()]
     for what, claim, ways in claims(run["medians"]):
-        yield [what, claim, *("-" if not way else way[0] if way[1] or what.startswith("ten workers") else f"{way[0]} **missed**" for way in ways)]
+        yield [what, claim, *("-" if not way else way[0] if way[1] else f"{way[0]} **missed**" for way in ways)]
 
 
 def conditions(run: Run) -> str:
@@ -131,7 +131,7 @@ The guide of the crate `rpcnet` gives the figures in the second column. The othe
 
 {markdown(titles, claimed)}
 
-{CLOSED_CASE} So its two rows have no verdict. The guide's figures for codecs are beside ours in [Serialization](#serialization).
+{INFERRED} That is [One worker's share](#one-workers-share), where an application answers. The guide's figures for codecs are beside ours in [Serialization](#serialization).
 
 ## Results of the main run
 

@@ -37,9 +37,6 @@ NOTES = (
          "No further lever is known. Runs of packets and long send buffers serve only larger messages, and batches and the prefetch of connections only directors or many clients."),
     Note("Handshakes", ("bench/run --only handshakes",),
          "No lever is known. OpenSSL takes the largest share of the lcore's time. Leaving out session tickets saves nothing."),
-    Note("Ten workers", ("bench/run --only guide",),
-         "This load cannot show the case study of the Rust crate's guide, because it is [a closed loop](../../docs/benchmarks.md#the-rust-crates-guide). "
-         "The clients and eleven nodes also share the machine's cores."),
     Note("Client library", ("bench/run --only client librpcnet, 64",), "Much of the client's time is spent in the kernel."),
     Note("Rust behind a node", ("bench/run --only rust_app",),
          "Node and application share a core, and switch at least twice for each 64 calls."),

@@ -10,9 +10,12 @@ from dataclasses import replace
 from functools import partial
 from types import SimpleNamespace
 
+from applications import WithApplication
+from figures import Part
 from loads import Load, of_client, rpcnet_bench
-from parts import GUIDE_PER_S, NODE_TICK
-from servers import PUBLISHED, ROOT, memory_bytes, sampled
+from parts import GUIDE_PER_S, NODE_TICK, Bench
+from servers import PUBLISHED, ROOT, Published, VhostNode, memory_bytes, sampled, variant
+from targets import TENTH, WHOLE_GUIDE
 
 sys.path.insert(0, str(ROOT / "tests/interop"))
 from clusters.world import World, until  # noqa: E402
@@ -20,6 +23,7 @@ from clusters.world import World, until  # noqa: E402
 CLIENT_TICK_US = 200  # an open-loop client that never sleeps would delay the workers on its core
 SLOW_MS = 5  # time of an echo at a slow worker
 EVERYBODY = {"director", *(f"worker{i}" for i in range(10))}
+VhostWithApplication = variant(WithApplication, name="virtio", port=VhostNode.port, client_args=VhostNode.client_args)
 
 
 class Cluster:
@@ -90,17 +94,25 @@ def guide(b):
         def ways(load):
             return {"forwarded": partial(ours.measure, load, forwarded=True), "node": partial(ours.measure, load), "published": partial(published.measure, load)}
 
-        for count in (3, 5, 10):
+        for count in (3, 5, *b.if_named(10)):
             for cluster in (ours, published):
                 cluster.grow(count)
-            if count < 10 or b.named:
-                yield f"{count} workers", ways(Load(connections=4 * count, outstanding=16))
+            yield f"{count} workers", ways(Load(connections=4 * count, outstanding=16))
             if count == 3:
                 with contextlib.ExitStack() as world:
                     ticking, offered = Cluster(b, world, EVERYBODY), Load(connections=12, outstanding=1024, rate=GUIDE_PER_S)
                     ticking.grow(count, lcores={"tick": NODE_TICK})
                     yield "3 workers, 172,000 calls/s", {**ways(offered), "tick": partial(ticking.measure, offered)}
-        yield "10 workers, 1,000 clients", ways(Load(connections=1000, outstanding=1))
+        if b.named:
+            yield "10 workers, 1,000 clients", ways(Load(connections=1000, outstanding=1))
+
+
+def share(b: Bench) -> Part:
+    """one worker and its application on one core, and direct clients on another"""
+    loads = {WHOLE_GUIDE: Load(4, 1024, rate=GUIDE_PER_S), TENTH: Load(100, 64, rate=18_000)}
+    with b.servers(WithApplication, VhostWithApplication, Published) as servers:
+        for case, load in loads.items():
+            yield case, {s.name: partial(b.call, s, replace(load, method="echo" if s.name == "published" else "app.echo"), longer=2) for s in servers}
 
 
 def strategies(b):

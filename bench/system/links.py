@@ -4,7 +4,7 @@ explains what a part is.
     client and director --- emulated link --- worker with an application, or gRPC's server
 
 The links limit the rates, and not the processors. So each server has a link of its own, and they run side by side:
-three at a time on the fast link, and all on the slower ones."""
+four at a time on the fast link, and all on the slower ones."""
 import os
 import subprocess
 import sys
@@ -37,10 +37,14 @@ class Site:
     client: Any
     link: Link
 
+    def others(self, seconds: float) -> list[list[str]]:
+        """The commands of further clients, which are not measured."""
+        return []
+
     def run(self, command: list[str], shape: Shape, seconds: float) -> tuple[dict[str, Any], Round]:
         """Returns the client's result, and the figures of the link."""
         warmup_s = WARM_ROUND_TRIPS * shape.rtt_ms / 1e3
-        (result,), _, (before, after, _) = sampled([self.client.enter + command], warmup_s, seconds, [], self.link.counts)
+        (result, *_), _, (before, after, _) = sampled([self.client.enter + one for one in (command, *self.others(seconds))], warmup_s, seconds, [], self.link.counts)
         link = {key: after[key] - before[key] for key in after}
         if link["missed"] or not result["calls"]:
             sys.exit(f"{result['calls']} calls or items were answered, {result['errors']} failed, and the emulator missed {link['missed']} frames")
@@ -77,6 +81,11 @@ class Ours(Site):
         mode = ["load", "--rate", load.rate] if load.rate else ["throughput"]
         return self.latency(self.farm.command(self.worker, *mode, "--method", "app.echo", "--connections", load.connections, "--outstanding", load.outstanding,
                                               "--duration", seconds, *self.options), shape, seconds)
+
+
+class BesideSmallCalls(Ours):
+    def others(self, seconds: float) -> list[list[str]]:
+        return [self.farm.command(self.worker, "load", "--rate", 500, "--method", "app.echo", "--outstanding", 1024, "--duration", seconds, *self.options)]
 
 
 class Forwarded(Ours):
@@ -127,7 +136,7 @@ def side_by_side(ways: dict[str, Way], most: int = 8) -> dict[str, Way]:
 def links(b: Bench) -> Part:
     with ExitStack() as stack:
         sites: dict[str, Ours | Grpc] = {"node": Ours(stack, b, b.build, "cubic"), "bbr": Ours(stack, b, b.build, "bbr"),
-                                         "forwarded": Forwarded(stack, b, b.build, "cubic")}
+                                         "forwarded": Forwarded(stack, b, b.build, "cubic"), "beside": BesideSmallCalls(stack, b, b.build, "cubic")}
         if b.earlier and b.named:
             sites["earlier"] = Ours(stack, b, b.earlier, "cubic")
         for who, congestion in (("grpc", "cubic"), ("grpc, bbr", "bbr")) if os.access(GRPC_STREAM, os.X_OK) else ():
@@ -143,11 +152,11 @@ def links(b: Bench) -> Part:
             return some
 
         seconds = 6 * b.seconds
-        called = shaped(LONG, "forwarded", *b.if_named("bbr"))
+        called = shaped(LONG, "forwarded", "beside", *b.if_named("bbr"))
         for way, up in b.some((("down", False), ("up", True)), (("down", False),)):
-            yield f"100 ms, {way}", side_by_side({who: partial(site.stream, up, LONG, seconds) for who, site in called.items()}, 3)
+            yield f"100 ms, {way}", side_by_side({who: partial(site.stream, up, LONG, seconds) for who, site in called.items()}, 4)
         for case, shape in b.some((("1 % reordering, down", REORDERING), ("2 % loss, down", LOSSY)), ()):
             yield case, side_by_side({who: partial(site.stream, False, shape, 4 * b.seconds) for who, site in shaped(shape, "bbr", "grpc, bbr").items()})
-        called = shaped(LOSSY, "bbr")  # gRPC's client takes a whole core in an open loop, so there is only one
+        called = shaped(LOSSY, "bbr")
         for case, load in [("2 % loss, lone calls", Load(16, 1)), *b.if_named(("2 % loss, 1,000 calls/s", Load(1, 1024, rate=1000)))]:
             yield case, side_by_side({who: partial(site.calls, load, LOSSY, seconds) for who, site in called.items()})

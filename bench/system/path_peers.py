@@ -2,6 +2,7 @@
 Proxy or broker has core 0, as a director has. Client and workers share core 1."""
 import subprocess
 import sys
+from abc import abstractmethod
 from contextlib import ExitStack
 from typing import Any
 
@@ -9,10 +10,14 @@ import h2load
 from figures import Round
 from loads import Load, grpc_client, stages, wait_until_idle
 from proxies import Site
-from servers import GRPC, NATS, cpu_s, sampled
+from servers import GRPC, GRPC_LOAD, NATS, cpu_s, sampled
 
 NATS_PORT = 4222  # as in bench/peers/nats_echo.cc
 NATS_MODES = {"nats": "buffered", "nats, asap": "asap"}
+
+
+def numbers(load: Load, seconds: float) -> list[str]:
+    return [str(number) for number in (load.connections, load.outstanding, load.payload, seconds, load.rate)]
 
 
 def called(site: Site, command: list[str], front: int, workers: list[int], warmup_s: float, seconds: float) -> Round:
@@ -24,13 +29,31 @@ def called(site: Site, command: list[str], front: int, workers: list[int], warmu
     return figures
 
 
-class HaproxyWithGrpc(Site):
-    title, programs = "HAProxy with gRPC", ("haproxy", "h2load", GRPC)
+class Stack(Site):
+    """A peer that takes the place of the whole path."""
+
+    @abstractmethod
+    def command(self, name: str, load: Load, seconds: float) -> list[str]:
+        """Of a load generator with one thread, as rpcnet-bench is."""
+
+    @abstractmethod
+    def pids(self, name: str) -> list[int]:
+        """Of the front, and then of its workers."""
+
+
+class HaproxyWithGrpc(Stack):
+    title, programs = "HAProxy with gRPC", ("haproxy", "h2load", GRPC, GRPC_LOAD)
 
     def __init__(self, stack: ExitStack, farm: Any) -> None:
         super().__init__(stack, farm)
         self.workers = [self.start(self.back, 1, port, GRPC, "server", f"{self.back.ip4}:{port}", self.certs / "node.crt", self.certs / "node.key") for port in self.ports]
         self.fronts = {f"{name}, grpc": self.start_proxy(name) for name in ("haproxy", "haproxy, tuned")}
+
+    def command(self, name: str, load: Load, seconds: float) -> list[str]:
+        return [GRPC_LOAD, *self.fronts[name][0].split(":"), *numbers(load, seconds), "--cue"]
+
+    def pids(self, name: str) -> list[int]:
+        return [self.fronts[name][1], *self.workers]
 
     def measure(self, name: str, load: Load, warmup_s: float, seconds: float) -> Round:
         """One client is gRPC C++, as ours is librpcnet. Many clients are h2load, as ours are a load generator."""
@@ -45,7 +68,7 @@ class HaproxyWithGrpc(Site):
         return {"rps": figures["rps"], "errors": figures["errors"], "servers_us": servers_us, "director_us": front_us, "worker_us": servers_us - front_us}
 
 
-class Nats(Site):
+class Nats(Stack):
     title, programs = "NATS", ("nats-server", NATS)
 
     def __init__(self, stack: ExitStack, farm: Any) -> None:
@@ -62,7 +85,11 @@ class Nats(Site):
             sys.exit(f"a worker of NATS does not start: {said}")
         return int(worker.pid)
 
+    def command(self, name: str, load: Load, seconds: float) -> list[str]:
+        return [NATS, "client", self.fronts[name][0], NATS_MODES[name], *numbers(load, seconds), "--cue"]
+
+    def pids(self, name: str) -> list[int]:
+        return [self.fronts[name][1], *self.workers[name]]
+
     def measure(self, name: str, load: Load, warmup_s: float, seconds: float) -> Round:
-        addr, pid = self.fronts[name]
-        command = [NATS, "client", addr, NATS_MODES[name], *map(str, (load.connections, load.outstanding, load.payload, seconds)), "--cue"]
-        return called(self, command, pid, self.workers[name], warmup_s, seconds)
+        return called(self, self.command(name, load, seconds), self.fronts[name][1], self.workers[name], warmup_s, seconds)

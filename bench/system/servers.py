@@ -24,6 +24,7 @@ from command_line import RESULT_FILES  # noqa: E402
 PUBLISHED = os.environ.get("RPCNET_CRATE_BUILD", "build/interop-optimised") + "/release/interop-server"
 GRPC = "build/peers/grpc-echo"
 GRPC_STREAM = "build/peers/grpc-stream"
+GRPC_LOAD = "build/peers/grpc-load"
 NATS = "build/peers/nats-echo"
 ALLOCATOR = "libjemalloc.so.2"  # as in the crate's own benchmarks
 PATIENCE_S = 90  # for a client to connect and to end

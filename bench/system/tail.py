@@ -15,13 +15,14 @@ from figures import Part, Round
 from loads import Load, rpcnet_bench
 from parts import Bench, Earlier, in_turn
 from servers import Node, run, sampled, variant
+from targets import ANCHORS, BESIDE_BULK, BULK_CLIENTS, HANDSHAKING
 
 SMALL = Load(outstanding=1024, rate=2000)
 OTHERS = {
-    "128 handshakes": Load(connections=128, kind="handshakes"),
-    "32 bulk clients": Load(32, 1, 100_000),
+    HANDSHAKING: Load(connections=128, kind="handshakes"),
+    BULK_CLIENTS: Load(32, 1, 100_000),
     "32 bulk clients, 4 calls each": Load(32, 4, 100_000),
-    "1 MB calls": Load(1, 4, 1_000_000),
+    BESIDE_BULK: Load(1, 4, 1_000_000),
 }
 CROWD = 1000
 REST_S = 4  # longer than an lcore waits before it packs an idle connection
@@ -47,12 +48,16 @@ def command_of(b: Bench, server: Any, load: Load, seconds: float, *wrapper: str)
 
 
 def measure(server: Any, commands: list[list[str]], warmup_s: float, seconds: float, meanwhile: Callable[[], object] = lambda: None) -> Round:
-    """The latency is that of the first client, and the rate `other_per_s` that of the others."""
     server.node.thaw()
     try:
-        (small, *others), _, _ = sampled(commands, warmup_s, seconds, [], meanwhile=meanwhile)
+        return latency_of(sampled(commands, warmup_s, seconds, [], meanwhile=meanwhile)[0], seconds)
     finally:
         server.node.freeze()
+
+
+def latency_of(results: list[Round], seconds: float) -> Round:
+    """The latency is that of the first client, and the rate `other_per_s` that of the others."""
+    small, *others = results
     if small["calls"] == 0:
         sys.exit(f"no small call was answered within {seconds:.1f} s")
     return {**{key: small[key] for key in ("p50_us", "p90_us", "p99_us", "p999_us")}, "errors": sum(one["errors"] for one in (small, *others)),
@@ -98,7 +103,7 @@ def beside(b: Bench) -> Part:
     with spinning(b) as servers:
         cases: dict[str, tuple[Load, ...]] = {"nothing": (), **{name: (load,) for name, load in OTHERS.items()}}
         yield in_turn({name: {s.name: partial(with_others, b, s, *others) for s in servers} for name, others in cases.items()})
-        yield "changing anchors", {s.name: partial(with_reloads, b, s, b.work / f"{s.name}-anchors.crt") for s in servers}
+        yield ANCHORS, {s.name: partial(with_reloads, b, s, b.work / f"{s.name}-anchors.crt") for s in servers}
 
 
 def at_once(b: Bench, server: Any, every_s: float) -> Round:

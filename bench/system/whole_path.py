@@ -3,7 +3,7 @@ director has core 0, and all else shares core 1. parts.py explains what a part i
 import shutil
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack, closing, suppress
 from functools import partial
 from itertools import pairwise
@@ -25,9 +25,6 @@ DIRECTOR_TICK = "500us"
 SLOW_US = 5000
 ONE_CLIENT = {"1x64, 32 B": Load(), "1x16, 1 KB": Load(1, 16, 1000), "1x16, 10 KB": Load(1, 16, 10_000), "1x16, 100 KB": Load(1, 16, 100_000)}
 CROWDS = {"1000x1, 32 B": Load(1000, 1), "1000x1, 1 KB": Load(1000, 1, 1000)}
-# The targets of these loads depend on a small difference. On the veth they compare these servers.
-CLOSE_BYPASSED = ("1x16, 100 KB", "1000x1, 32 B")
-CLOSE_ON_VETH = {"1x16, 100 KB": ("node", *NATS_MODES, "haproxy, tuned, grpc")}
 PROFILE_S = 0.7
 
 
@@ -55,8 +52,17 @@ class WholePath:
         self.workers = [pid for worker in self.farm.workers for pid in worker.pids().values()]
         self.apps = [stack.enter_context(attached(worker, delay_us=0 if i else slow_us)) for i, worker in enumerate(self.farm.workers)]
 
-    def measure(self, load: Load, warmup_s: float, seconds: float, *options: str, director: Any = None, meanwhile: Callable[[], object] = lambda: None) -> Round:
+    def command(self, load: Load, seconds: float, director: Any = None) -> list[str]:
         """One client is librpcnet in an event loop. Many clients, an open load, or a client on virtio are rpcnet-bench's own."""
+        mode = ["load", "--rate", str(load.rate)] if load.rate else ["throughput"]
+        caller = ["--connections", str(load.connections), "--context", "empty", *self.port] if load.connections > 1 or load.rate or self.port else ["--library", "loop"]
+        return list(self.farm.command(director or self.farm.director, *mode, *caller, "--method", "app.echo", "--outstanding", load.outstanding, "--payload", load.payload,
+                                      "--spin", 0, "--duration", seconds))
+
+    def pids(self) -> list[int]:
+        return [*self.farm.director.pids().values(), *self.workers, *self.apps]
+
+    def measure(self, load: Load, warmup_s: float, seconds: float, *options: str, director: Any = None, meanwhile: Callable[[], object] = lambda: None) -> Round:
         director = director or self.farm.director
         front = list(director.pids().values())
 
@@ -64,10 +70,7 @@ class WholePath:
             (lcore,) = counters(director)
             return *user_and_system_ticks(front), lcore["lcore"]["busy_ns"], lcore["port"]["tx_frames"], lcore["forward"]["answered"]
 
-        mode = ["load", "--rate", str(load.rate)] if load.rate else ["throughput"]
-        caller = ["--connections", str(load.connections), "--context", "empty", *self.port] if load.connections > 1 or load.rate or self.port else ["--library", "loop"]
-        command = self.farm.command(director, *mode, *caller, "--method", "app.echo", "--outstanding", load.outstanding, "--payload", load.payload,
-                                    "--spin", 0, "--duration", seconds, *options)
+        command = [*self.command(load, seconds, director), *options]
         (result,), shares, (before, after, _) = sampled([[*self.farm.client.enter, "taskset", "-c", "1", *command]], warmup_s, seconds,
                                                         [front, self.workers, self.apps], count, meanwhile)
         wait_until_idle(front + self.workers + self.apps)
@@ -93,8 +96,7 @@ class WholePath:
             b.leave_out(f"the profile of {title}", why, failed=False)
 
     def by_second(self, load: Load, seconds: int) -> Round:
-        pids = [*self.farm.director.pids().values(), *self.workers, *self.apps]
-        samples = []
+        pids, samples = self.pids(), []
 
         def watch() -> None:
             began = time.monotonic()
@@ -116,10 +118,10 @@ def in_memory(b: Bench, load: Load, workers: int) -> Round:
     return {"director_us": found["director_ns"] / 1e3}
 
 
-def sites(b: Bench, stack: ExitStack, farm: Farm) -> list[Site]:
+def sites(b: Bench, stack: ExitStack, farm: Farm, kinds: Sequence[type[Site]] = (Proxies, HaproxyWithGrpc, Nats)) -> list[Any]:
     """The peers that start."""
     started: list[Site] = []
-    for kind in Proxies, HaproxyWithGrpc, Nats:
+    for kind in kinds:
         if absent := [program for program in kind.programs if shutil.which(program) is None]:
             b.leave_out(kind.title, f"not installed: {', '.join(absent)}", failed=False)
             continue
@@ -132,7 +134,7 @@ def sites(b: Bench, stack: ExitStack, farm: Farm) -> list[Site]:
 
 def rivals(b: Bench, stack: ExitStack, workers: int) -> tuple[dict[str, WholePath], Any]:
     """The whole path of each build, and a function that gives all ways for a load and its times."""
-    paths = of_builds(b, stack, workers) if b.named else {"node": WholePath(stack, b.build, workers)}
+    paths = of_builds(b, stack, workers)
     peers = sites(b, stack, paths["node"].farm)
 
     def ways(load: Load, warmup_s: float, seconds: float) -> dict[str, Any]:
@@ -150,7 +152,7 @@ def path(b: Bench) -> Part:
         paths, ways = rivals(b, stack, 3)
         yield "1x1, 32 B", ways(Load(outstanding=1), 0.2, b.seconds)
         for case in b.some(ONE_CLIENT, ("1x16, 1 KB", "1x16, 100 KB")):
-            yield case, {who: b.often(way, 3) if who in CLOSE_ON_VETH.get(case, ()) else way for who, way in ways(ONE_CLIENT[case], 0.2, b.seconds).items()}
+            yield case, {who: b.often(way, 3) if who in paths else way for who, way in ways(ONE_CLIENT[case], 0.2, b.seconds).items()}
             if ONE_CLIENT[case].payload >= 1000:
                 paths["node"].profile(b, f"path, {case}", ONE_CLIENT[case])
     with ExitStack() as stack:
@@ -179,11 +181,9 @@ def bypassed(b: Bench) -> Part:
                 ways = {who: partial(one.measure, loads[case], 0.1 + loads[case].settle_s(), b.seconds) for who, one in paths.items()}
                 if not b.named and loads[case].payload < 1000:
                     ways.pop("jumbo", None)
-                if case in CLOSE_BYPASSED:
-                    yield case, ways | {who: b.often(ways[who]) for who in b.builds()}
+                yield case, ways | {who: b.often(ways[who], 3) for who in b.builds()}
+                if case in ("1x16, 100 KB", "1000x1, 32 B"):
                     paths["node"].profile(b, f"bypassed, {case}", loads[case])
-                elif b.named or loads[case].payload >= 1000:
-                    yield case, {who: way for who, way in ways.items() if b.named or who != "earlier"}
 
 
 def steady(b: Bench) -> Part:

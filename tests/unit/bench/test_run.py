@@ -49,7 +49,8 @@ def stored():
         "path": {"1x16, 1 KB": {who: [{"director_us": us * f, "servers_us": 3 * us * f} for f in drift]
                                 for who, us, drift in (("node", 10, (1, 2, 4)), ("nats", 25, (1, 2, 4)), ("nats, asap", 30, (1, 2, 4)),
                                                        ("haproxy, grpc", 40, (1, 2, 5)), ("haproxy, tuned, grpc", 50, (1, 2, 5)))}},
-        "memory": {"further idle connection": {"node": [{"bytes_each": 9100.0}]}},
+        "rate": {"2000": {who: [{"rps": 2000, "p99_us": us * f} for f in (1, 2, 4)] for who, us in (("node", 100), ("nats", 250), ("nats, asap", 300))}},
+        "burst": {"idle": {"node": [{"p99_us": 9100.0}]}, "awake": {"node": [{"p99_us": 1000.0}]}},
     }
     return {"commit": "0123456789ab", "date": "2026-01-31", "cpu": "A <fast> one", "cores": 2, "kernel": "6.12", "rounds": 3, "seconds": 0.5, "load_average_before": 0.1,
             "left_out": [{"what": "gRPC & others", "why": "no <compiler>"}], "rounds_of": found,
@@ -124,28 +125,28 @@ class Targets(unittest.TestCase):
 
     def test_each_is_met_missed_or_not_measured(self):
         self.assertEqual(len({row["what"] for row in targets.of_run(stored())}), len(targets.TARGETS))
-        self.assertEqual(self.row("whole path, 1 KB", stored()), ("2.5x, NATS", "met"))
-        self.assertEqual(self.row("memory of each further idle", stored()), ("9.1 KB", "missed"))
-        self.assertEqual(self.row("two lcores", stored()), (None, None))
+        self.assertEqual(self.row("whole path, 1,000 clients, 2,000", stored()), ("0.4x, NATS", "met"))
+        self.assertEqual(self.row("1,000 idle clients", stored()), ("9.1x", "missed"))
+        self.assertEqual(self.row("calls of 10 MB", stored()), (None, None))
 
     def test_rounds_are_not_paired_after_one_has_failed(self):
         run = stored()
-        run["rounds_of"]["path"]["1x16, 1 KB"]["nats"].pop()
-        self.assertEqual(self.row("whole path, 1 KB", run), ("2.5x (0.62x-10x), NATS", "met"))
+        run["rounds_of"]["rate"]["2000"]["nats"].pop()
+        self.assertEqual(self.row("whole path, 1,000 clients, 2,000", run), ("0.4x (0.1x-1.6x), NATS", "met"))
 
     def verdict(self, ways, left_out=()):
-        found = {"path": {targets.BULK: {who: medians([{"servers_us": us}]) for who, us in ways.items()}}}
-        row = next(row for row in targets.targets(found, left_out) if row["what"].endswith("against HAProxy with gRPC"))
+        found = {"rate": {"2000": {who: medians([{"p99_us": us}]) for who, us in ways.items()}}}
+        row = next(row for row in targets.targets(found, left_out) if row["what"].endswith("against NATS"))
         return row["met"], row["found"]
 
     def test_the_best_peer_is_the_fastest(self):
-        self.assertEqual(self.verdict({"node": 100, "haproxy, grpc": 170, "haproxy, tuned, grpc": 110}), ("missed", "1.1x, tuned HAProxy with gRPC"))
+        self.assertEqual(self.verdict({"node": 150, "nats": 170, "nats, asap": 100}), ("missed", "1.5x, NATS with SendAsap"))
 
     def test_a_peer_that_failed_gives_no_win(self):
-        ways, failed = {"node": 100, "haproxy, grpc": 170}, [{"what": "path, 1x16, 100 KB, haproxy, tuned, grpc", "failed": True}]
+        ways, failed = {"node": 100, "nats": 170}, [{"what": "rate, 2000, nats, asap", "failed": True}]
         self.assertEqual(self.verdict(ways), (None, None))
         self.assertEqual(self.verdict(ways, failed), ("failed", None))
-        self.assertIn("some calls or rounds failed", self.verdict({**ways, "haproxy, tuned, grpc": 150}, failed)[1])
+        self.assertIn("some calls or rounds failed", self.verdict({**ways, "nats, asap": 150}, failed)[1])
 
     def test_growth_is_a_cost_above_one(self):
         found = {"growth": {"1000000": {"node": medians([{"gbit_per_core": 4}])}, "10000000": {"node": medians([{"gbit_per_core": 2}])}},

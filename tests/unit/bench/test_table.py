@@ -28,7 +28,7 @@ STORED = stored.read("run.json")
 def run_of(found, **more):
     """found: the rounds by part, case and who was measured."""
     return {"commit": "0123456789ab", "date": "2026-01-31", "cpu": "A CPU", "cores": 2, "kernel": "6.12", "rounds": 1, "seconds": 0.5, "load_average_before": 0.1,
-            "earlier": "build/da1da1a0", "aead_limit": {}, "left_out": [], "rounds_of": found,
+            "earlier": f"build/{targets.BASELINE}", "aead_limit": {}, "left_out": [], "rounds_of": found,
             "medians": {part: {case: {who: medians(r) for who, r in ways.items()} for case, ways in cases.items()} for part, cases in found.items()}, **more}
 
 
@@ -81,17 +81,19 @@ class Summary(unittest.TestCase):
         self.assertLess(len(manual.page(STORED).split()), 3000)
 
     def test_the_open_load_of_the_guide_is_judged_by_the_guide(self):
-        for us, judged in (4000, ["4 ms", "met"]), (9000, ["9 ms", "**missed**"]):
-            self.assertEqual(row(summary.headline(run_of({"guide": {targets.OFFERED: {"node": [{"p99_us": us}]}}})), "172,000 calls")[::2], judged)
+        for rps, us, judged in (172e3, 4000, ["4 ms", "met"]), (172e3, 9000, ["9 ms", "**missed**"]), (150e3, 4000, ["4 ms", "**missed**"]):
+            self.assertEqual(row(summary.headline(run_of({"share": {targets.WHOLE_GUIDE: {"node": [{"rps": rps, "p99_us": us}]}}})), "172,000 direct")[::2], judged)
 
-    def test_a_missed_figure_of_the_guide_is_marked_unless_it_is_of_the_closed_case_study(self):
-        page = table_page.page(run_of({"guide": {targets.THOUSAND: {"node": [{"p99_us": 9000}]}, "5 workers": {"node": [{"rps": 249e3}], "forwarded": [{"rps": 300e3}]}}}))
+    def test_a_missed_figure_of_the_guide_is_marked(self):
+        page = table_page.page(run_of({"share": {targets.TENTH: {"node": [{"rps": 18e3, "p99_us": 9000}]}}, "guide": {"5 workers": {"node": [{"rps": 249e3}], "forwarded": [{"rps": 300e3}]}}}))
         self.assertEqual(row(page, "five workers"), ["250,000", "249 k **missed**", "-", "300 k", "-"])
-        self.assertEqual(row(page, "ten workers, 1,000 clients: p99")[1], "9 ms")
+        self.assertEqual([row(page, f"ten workers, 1,000 clients: {what}")[1] for what in ("calls", "p99")], ["180 k", "9 ms **missed**"])
 
-    def test_the_latency_of_our_late_client_is_not_shown_as_that_of_grpc(self):
-        run = run_of({"handlers": {"1,000 calls/s, 32 B": {who: [{"p50_us": us}] for who, us in (("node", 80), ("published", 100), ("grpc", 777))}}})
-        self.assertEqual(["777 us" in text for text in (summary.headline(run), manual.page(run), table_page.page(run))], [False, False, True])
+    def test_the_highest_rate_ends_at_the_first_step_that_is_late_or_not_served(self):
+        steps = {"node": ((1, 900), (1, 1900), (1, 1000), (0.9, 1000), (1, 1000)), "nats": ((1, 2100),), "nats, asap": ((1, 500), (1, 2100), (1, 500)), "haproxy, grpc": ((1, 500),)}
+        run = run_of({"rate": {str(per_s): {who: [{"rps": own[i][0] * per_s, "p99_us": own[i][1]}] for who, own in steps.items() if i < len(own)}
+                               for i, per_s in enumerate(targets.RATES)}})
+        self.assertEqual(row(manual.page(run), "The highest of"), ["8.00 k", "HAProxy with gRPC 2.00 k; NATS 2.00 k", "better: 4x"])
 
     def test_a_further_connection_has_no_fixed_costs(self):
         run = run_of({"clients": {str(n): {"node": [{"bytes_each": 25e3 + 40e6 / n}]} for n in (1000, 10_000)}})
@@ -130,14 +132,18 @@ class Sizing(unittest.TestCase):
 
 class Targets(unittest.TestCase):
     def test_a_note_is_shown_only_while_its_target_is_missed(self):
-        pages = [target_page.page(run_of({"guide": {targets.THOUSAND: {"node": [{"p99_us": us}]}}})) for us in (4000, 1000)]
-        self.assertEqual(["### Ten workers" in page for page in pages], [True, False])
-        self.assertEqual(row(pages[0], "ten workers and")[::2], ["4 ms", "[Ten workers](#ten-workers)"])
+        pages = [target_page.page(handshakes([rate], [100])) for rate in (50, 100)]
+        self.assertEqual(["### Handshakes" in page for page in pages], [True, False])
+        self.assertEqual(row(pages[0], "full handshakes")[::2], ["0.5x", "[Handshakes](#handshakes)"])
+
+    def test_the_second_best_round_counts_beside_other_work(self):
+        run = run_of({"beside": {"nothing": {"node": [{"p50_us": 10}]}, targets.ANCHORS: {"node": [{"p99_us": us} for us in (900, 50, 300, 190, 400)]}}})
+        self.assertEqual(row(target_page.page(run).partition("that are met")[2], f"small calls beside {targets.ANCHORS}: p99")[0], "19x (5x-90x), median 30x")
 
     def test_only_the_baseline_counts_as_the_earlier_build(self):
-        found = {"bypassed": {targets.BULK: {"node": [{"director_us": 100}], "earlier": [{"director_us": 200}]}}}
+        found = {"bypassed": {targets.BULK: {"node": [{"servers_us": 100}], "earlier": [{"servers_us": 200}]}}}
         runs = run_of(found), run_of(found, earlier="build/92b97d6"), run_of(found, profile_guided={"node": True, "earlier": False})
-        self.assertEqual(["2x" in row(target_page.page(run), "bypassed director, 100 KB") for run in runs], [True, False, False])
+        self.assertEqual(["2x" in row(target_page.page(run), f"bypassed path, {targets.BULK}") for run in runs], [True, False, False])
 
     def test_each_target_is_on_the_page(self):
         page = target_page.page(STORED)
@@ -160,6 +166,7 @@ class Gaps(unittest.TestCase):
                 self.assertIn("(it has ended)", page)
                 self.assertNotRegex(page + summary.headline(run) + sizing.block(run) + target_page.page(run), r"\b(nan|inf|None(?! is recorded))\b")
                 ElementTree.fromstring(plots.run_plot(run))
+                ElementTree.fromstring(plots.latency_plot(run))
 
 
 if __name__ == "__main__":
