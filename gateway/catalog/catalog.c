@@ -97,7 +97,7 @@ static void forget_unlisted(struct rn_gw_catalog *c, uint64_t from_ns, uint64_t 
 }
 
 /* Deployments with new names leave their old ones behind. All workers may also be away at once, so
- * there is room for the longest list. Those that the server still calls absent take that room too. */
+ * there is room for the longest list. Those that the server calls absent take that room too. */
 static void forget_oldest(struct rn_gw_catalog *c) {
   uint64_t oldest_ns = UINT64_MAX;
   size_t gone = 0, listed = 0;

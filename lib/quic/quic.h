@@ -316,7 +316,7 @@ void rn_quic_sign_done(struct rn_quic *q, uint64_t now_ns, uint64_t job, int err
 void rn_quic_sign_again(struct rn_quic *q, uint64_t now_ns);
 
 /* Calls give_back for whole pages of the heap that have become free, as after a peak of
- * connections. Returns their total bytes. Also tidies the pools of large segments. For housekeeping. */
+ * connections. Returns their total bytes. Also tidies the pools of large segments. */
 size_t rn_quic_give_back(struct rn_quic *q, void (*give_back)(void *mem, size_t n));
 
 /* Whether any connection that is ready still waits for its session ticket. */

@@ -333,7 +333,7 @@ size_t rn_quic_tx(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_sink 
     if (visits == fetched && prefetch_pays(q))
       fetched += prefetch_for_tx(q);
     struct rn_quic_conn *c = first_of(&q->dirty);
-    /* The first piece of a large message looks small. That must not cost c its place for nothing. */
+    /* The first piece of a large message looks small. That must not cost c its turn. */
     c->heavy.sends_bulk = is_bounded && !c->heavy.is_promoted && has_only_bulk(c);
     c->heavy.is_promoted = false;
     if (c->heavy.sends_bulk) {
