@@ -15,7 +15,7 @@ from farm import Farm
 from figures import Part, Round
 from loads import Load, stages, wait_until_idle
 from parts import Bench, in_turn
-from path_peers import NATS_MODES, HaproxyWithGrpc, Nats
+from path_peers import HaproxyWithGrpc, Nats
 from profiles import top_functions
 from proxies import PROXIES, Proxies, Site
 from servers import counters, cpu_s, sampled
