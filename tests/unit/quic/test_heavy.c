@@ -289,7 +289,7 @@ TEST(clients_that_take_credit_and_send_nothing_slow_nobody) {
 
 TEST(a_connection_with_small_calls_gets_no_queue) {
   begin_with_crowd(RN_QUIC_HEAVY_BYTES);
-  for (size_t i = 0; i < 20 * CROWD; i++)
+  for (size_t i = 0; i < (size_t)20 * CROWD; i++)
     call(w.conns[i % CROWD], 32);
   turns(100);
   const uint64_t steps = stats()->heavy_steps;
@@ -304,7 +304,8 @@ TEST(a_queue_ends_at_once_when_small_calls_begin_on_its_connection) {
   begin_with_crowd(RN_QUIC_HEAVY_BYTES);
   small_call();
   call_with_bulk();
-  for (unsigned int i = 0; rn_heap_in_use(w.server.q->heavy.heap) < CROWD * 64 * 1500; i++) {
+  for (unsigned int i = 0; rn_heap_in_use(w.server.q->heavy.heap) < (size_t)CROWD * 64 * 1500;
+       i++) {
     assert_true(i < 1000);
     turn();
   }
