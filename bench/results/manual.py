@@ -4,7 +4,7 @@ from layout import MADE_BY, link
 from sizing import BUSY_KIB, IDLE_KIB, MIXED_KIB
 from stored import CRATE, MEMORY, Run, further_busy_bytes, octets
 from summary import (AT_RATE, AT_SATURATION, ATTACHED, BULK_TAIL, GATEWAY_LARGE, GATEWAY_SMALL, HANDSHAKES, LIGHT_TAIL, NO_RESULT, PATH_CROWD, PATH_LARGE, PATH_SMALL, PYTHON,
-                     SHARE, TITLES, TUNED, Results, Row, guide_cells, rate_cells, whole_path)
+                     SHARE, TITLES, TUNED, Results, Row, guide_cells, latency_plot, rate_cells, whole_path)
 from table_page import GUIDE, INFERRED
 from targets import ANCHORS, BULK, BULK_CLIENTS, CROWD, HANDSHAKING, KILO, LONE, OFFERED, WHOLE_GUIDE
 
@@ -115,7 +115,7 @@ These calls have 32 bytes, come in an open loop, and an application answers them
 
 {rows}
 
-![The p99 of small calls against their rate, for rpcnet, NATS and HAProxy with gRPC](latency.svg)
+{latency_plot(r.run)}
 
 A spinning lcore answers small calls with a p99 of {idle}. {full(BESIDE, "Beside other work")}, that becomes {beside[0]} with 128 handshakes at a time, \
 {beside[1]} with 32 clients that make calls of 100 KB, and {beside[2]} while reloads change its trust anchors.

@@ -89,7 +89,7 @@ def latency_plot(run: Run) -> str:
                   if (points := [(int(per_s), Figure(**ways[who][key])) for per_s, ways in cases.items() if who in ways])]
         return titled(left, title, lines(title, "calls that 1,000 clients offer a second", series, y_text=short_time, how=lambda f: spread(vars(f), time_of))) if series else no_result(left, title)
 
-    return sheet([by_rate(0, "Through a director, proxy or broker: p99", "p99_us"), by_rate(WIDTH, "The same: median", "p50_us")], names)
+    return sheet([by_rate(0, "Through a director, proxy or broker: p99", "p99_us"), by_rate(WIDTH, "The same: p90", "p90_us")], names)
 
 
 def overload_plot() -> str:

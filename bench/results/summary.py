@@ -6,7 +6,7 @@ import table_page
 from figures import Figure, count, markdown, spread
 from layout import BETTER, WORSE, cell, listed, verdict
 from stored import CRATE, TAIL, Quantity, Run
-from targets import BESIDE_BULK, BULK, CROWD, KILO, NATS, RATE_PEERS, RATES, TENTH, WHOLE_GUIDE, WITH_GRPC, Found, times
+from targets import BESIDE_BULK, BULK, CROWD, KILO, NATS, RATE_PEERS, RATES, TAIL_MOST_US, TENTH, WHOLE_GUIDE, WITH_GRPC, Found, times
 
 # The whole path is stored as a time and shown as a rate, as its targets are.
 OF_ALL_SERVERS = Quantity("servers_us", "calls per CPU second", lambda us: count(1e6 / us))
@@ -125,6 +125,14 @@ def rate_cells(results: Results) -> list[str]:
     return [what, best("node"), theirs, f"{marked(verdict(ratio, True))}: {spread(vars(ratio), times)}"]
 
 
+def latency_plot(run: Run, folder: str = "") -> str:
+    """The picture, and a warning if the machine hides the differences of the tails."""
+    tails = [figures[TAIL.key]["median"] for figures in run["medians"].get("rate", {}).get(str(RATES[0]), {}).values()]
+    warning = ("\n\nEvery stack has a p99 of milliseconds even at the lowest rate, because this virtual machine pauses for that long. The p90 depends less on those pauses."
+               if len(tails) > 1 and min(tails) > TAIL_MOST_US else "")
+    return f"![The p99 and p90 of small calls against their rate, for rpcnet, NATS and HAProxy with gRPC]({folder}latency.svg){warning}"
+
+
 def guide_cells(results: Results) -> list[list[str]]:
     """The two cases of the Rust crate's guide. Its claims take the place of the peers."""
     def cells(what: str, case: str, per_s: int, claim: str, most_us: int) -> list[str]:
@@ -145,5 +153,5 @@ def headline(run: Run) -> str:
 The figures are [medians](docs/benchmarks.md#method) from a virtual machine with {results.machines()}, and the range of the rounds is in parentheses. \
 The CPU time of all processes that serve a call counts. A ratio is rpcnet's figure divided by the peer's within each round, and it depends on the machine. {AT_SATURATION}
 
-![The p99 of small calls against their rate, for rpcnet, NATS and HAProxy with gRPC](docs/latency.svg)
+{latency_plot(run, "docs/")}
 """

@@ -35,6 +35,16 @@ NOTES = (
          "The node waits for its client during much of this load, and its polling counts as CPU time. So the rounds differ far more than the two builds do. "
          "The kernel and the entry to system calls take over half of the node's time, and no function of ours more than 5 %. "
          "No further lever is known. Runs of packets and long send buffers serve only larger messages, and batches and the prefetch of connections only directors or many clients."),
+    Note("The tail of the whole path", ("bench/run --only rate",),
+         "A trace of the scheduler shows what delays the slowest calls on a virtual machine: slices of milliseconds in which a thread gets no timer interrupt, "
+         "because the hypervisor has paused its core, and threads of the kernel. The workers do not poll at 2,000 calls a second. "
+         "A machine whose pauses exceed the bound cannot show this target. A further yield to an application that shares an lcore's core was tried, and gained nothing."),
+    Note("The whole path beside large calls", ("bench/run --only path_beside",),
+         "Each lcore bounds the bulk of a turn, but on this path that gains nothing over the earlier build. Worker, application and both clients share one core, "
+         "and small and large calls share the worker's connection. No profile was taken."),
+    Note("The cost of the whole path", ("bench/run --only path whole path",),
+         "`bench/guard/run` counts up to a tenth more instructions for a small call than it has recorded. "
+         "The bounds on heavy work also shorten the turns. No lever was tried yet."),
     Note("Handshakes", ("bench/run --only handshakes",),
          "No lever is known. OpenSSL takes the largest share of the lcore's time. Leaving out session tickets saves nothing."),
     Note("Client library", ("bench/run --only client librpcnet, 64",), "Much of the client's time is spent in the kernel."),

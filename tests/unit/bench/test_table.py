@@ -95,6 +95,10 @@ class Summary(unittest.TestCase):
                                for i, per_s in enumerate(targets.RATES)}})
         self.assertEqual(row(manual.page(run), "The highest of"), ["8.00 k", "HAProxy with gRPC 2.00 k; NATS 2.00 k", "better: 4x"])
 
+    def test_a_tail_that_all_stacks_share_is_blamed_on_the_machine(self):
+        runs = [run_of({"rate": {"2000": {"node": [{"rps": 2000, "p99_us": 6000}], "nats": [{"rps": 2000, "p99_us": us}]}}}) for us in (7000, 500)]
+        self.assertEqual(["pauses" in summary.headline(run) for run in runs], [True, False])
+
     def test_a_further_connection_has_no_fixed_costs(self):
         run = run_of({"clients": {str(n): {"node": [{"bytes_each": 25e3 + 40e6 / n}]} for n in (1000, 10_000)}})
         self.assertIn("adds 25 KB of resident memory", manual.page(run))
