@@ -108,7 +108,9 @@ class Results:
         return str(markdown(TITLES, map(self.cells, rows)))
 
     def machines(self) -> str:
-        return listed(list(dict.fromkeys(f"{run['cores']} cores of {run['cpu']}" for run in (self.run, *table_page.further_runs().values()))))
+        """The simulated figures of these pages are the same on every machine."""
+        runs = [self.run, *(run for command, run in table_page.further_runs().items() if not command.endswith("simulations"))]
+        return listed(list(dict.fromkeys(f"{run['cores']} cores of {run['cpu']}" for run in runs)))
 
 
 def rate_cells(results: Results) -> list[str]:
