@@ -239,7 +239,7 @@ static void on_admit(struct rn_call *rpc, bool is_whole) {
   if (verdict != RN_PLACED)
     apps_queue_unplaced(a, c, verdict);
   else if (!is_whole)
-    apps_queue_await_request(a, c);
+    apps_slow_await_request(a, c);
 }
 
 static void on_claim(struct rn_call *rpc, const struct rn_handler *h, const struct rn_claim *claim,
@@ -272,6 +272,8 @@ static void on_request(struct rn_call *rpc, const uint8_t *params, size_t len) {
     apps_queue_give(a, c);
   else if (apps_call_keep(c) != RN_OK)
     apps_queue_refuse(a, c, RN_REASON_APP_QUEUE_MEMORY);
+  else if (c->entry.state == RN_ENTRY_NEW) /* it has given its slot back: apps_slow.c */
+    apps_queue_again(a, c);
 }
 
 static void on_open(struct rn_call *rpc) { on_request(rpc, NULL, 0); }

@@ -154,7 +154,7 @@ __attribute__((flatten)) int apps_give(struct apps *a, struct attached *app, str
     apps_outliers_given(c);
   if (c->is_stream) {
     ++*apps_streams(a, app, c->entry.w.client);
-    apps_queue_watch(a);
+    apps_slow_watch(a);
   }
   a->stats.calls += c->past == PAST_NONE;
   if (c->sent < c->params_bytes || c->says_end || c->is_refused)

@@ -5,6 +5,7 @@
  *   apps_method.c  which methods there are, and which applications serve them
  *   apps_call.c    handlers of the RPC server; the life of a call
  *   apps_queue.c   calls and claims that wait for a place
+ *   apps_slow.c    callers that hold a place and do not use it
  *   apps_down.c    messages to an application
  *   apps_up.c      messages from an application
  *   apps_room.c    long answers and items that wait for memory
@@ -230,6 +231,7 @@ struct apps {
   uint64_t counted_ns;     /* when the places were last counted */
   struct rn_timer again;   /* wakes the lcore while something waits for room in a ring */
   struct rn_timer slow;    /* looks for slow clients that hold places */
+  struct rn_timer pause;   /* looks for requests that have stopped arriving */
   struct rn_timer release; /* of the withheld places of groups */
   struct rn_timer look;    /* at the attachments that are a last resort */
   struct apps_horizons *horizons; /* shared; one for each lcore */
@@ -328,10 +330,6 @@ void apps_queue_init(struct apps *a, void *shared);
 void apps_queue_give(struct apps *a, struct app_call *c);
 /* Gives the calls of app->ready until the ring is full. Returns how many. */
 uint32_t apps_queue_give_ready(struct apps *a, struct attached *app);
-/* c has a place, but its request is not complete. */
-void apps_queue_await_request(struct apps *a, struct app_call *c);
-/* A client holds a place for as long as it sends or reads: watches for stalls. */
-void apps_queue_watch(struct apps *a);
 /* c's attachment has ended. Its places stay taken: other lcores, or other attachments of its
  * process, may not know of the end yet, and would give them to calls that are then lost. */
 void apps_queue_withhold(struct apps *a, struct app_call *c);
@@ -380,6 +378,13 @@ void apps_up_fail(struct apps *a, struct app_call *c);
 /* Begins `part` of the `total` bytes that an answer or item has left. False: the RPC call is
  * over. */
 bool apps_up_begin(struct apps *a, struct app_call *c, uint32_t total, uint32_t part);
+
+/* apps_slow.c */
+void apps_slow_init(struct apps *a);
+/* c has a place, but its request is not complete. */
+void apps_slow_await_request(struct apps *a, struct app_call *c);
+/* A client holds a place for as long as it sends or reads: watches for stalls. */
+void apps_slow_watch(struct apps *a);
 
 /* apps_room.c */
 /* Tells the application from which length on it has to offer answers and items. */

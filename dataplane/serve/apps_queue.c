@@ -5,9 +5,8 @@
 #include "util/err.h"
 #include "wire/rpc.h"
 
-#define SLOW_LOOK_NS UINT64_C(1000000000)
-#define WITHHELD_NS  UINT64_C(1000000000)
-#define COUNT_NS     UINT64_C(50000000) /* between two counts of the places, for the metrics */
+#define WITHHELD_NS UINT64_C(1000000000)
+#define COUNT_NS    UINT64_C(50000000) /* between two counts of the places, for the metrics */
 
 static_assert(RN_ATTACH_APPS_MAX <= RN_THREADS && RN_ATTACH_GROUPS_MAX < RN_GROUPS,
               "each has a count");
@@ -29,18 +28,6 @@ static bool context_has(const struct app_call *c, uint32_t field) {
 }
 
 /* ---- calls with a place ---- */
-
-void apps_queue_watch(struct apps *a) {
-  if (!rn_timer_is_set(&a->slow))
-    rn_wheel_set(a->wheel, &a->slow, apps_now(a) + SLOW_LOOK_NS);
-}
-
-void apps_queue_await_request(struct apps *a, struct app_call *c) {
-  /* A director will send more than it keeps. ATTEMPTS says that an earlier hop keeps it all. */
-  c->entry.no_queue &= context_has(c, RN_HAS(ATTEMPTS));
-  rn_list_push_back(&a->apps[c->entry.thread].coming, &c->node);
-  apps_queue_watch(a);
-}
 
 static __attribute__((noinline)) void await_ring(struct apps *a, struct attached *app,
                                                  struct app_call *c) {
@@ -79,30 +66,7 @@ static void go_on(struct apps *a, struct app_call *c) {
   if (c->has_request)
     apps_queue_give(a, c);
   else
-    apps_queue_await_request(a, c);
-}
-
-/* Ends the calls whose clients hold a place that others wait for, and have stalled. */
-static void end_slow(struct apps *a, struct rn_list *calls) {
-  for (struct rn_list *n = calls->next; n != calls;) {
-    struct app_call *c = RN_LIST_ENTRY(n, struct app_call, node);
-    n = n->next;
-    if (c->rpc != NULL && rn_admission_is_wanted(&a->admission, &c->entry))
-      rn_call_judge(c->rpc, rn_admission_others_wait(&a->admission, &c->entry));
-  }
-}
-
-static void on_slow(struct rn_timer *t) {
-  struct apps *a = RN_LIST_ENTRY(t, struct apps, slow);
-  RN_BITSET_EACH (i, &a->used) {
-    struct attached *app = &a->apps[i];
-    if (a->admission.threads[app->idx].open > 0)
-      apps_queue_watch(a);
-    if (app->has_declared || a->waiting->used > 0) {
-      end_slow(a, &app->coming);
-      end_slow(a, &app->calls);
-    }
-  }
+    apps_slow_await_request(a, c);
 }
 
 void apps_queue_withhold(struct apps *a, struct app_call *c) {
@@ -227,6 +191,8 @@ void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict ver
     a->stats.waited += c->retry.attempts == 0;
     if (c->past > PAST_GIVEN)
       rn_call_has_run(c->rpc);
+    if (!c->has_request)
+      apps_slow_watch(a);
     rn_call_wait(c->rpc);
   }
 }
@@ -330,7 +296,7 @@ void apps_queue_init(struct apps *a, void *shared) {
                                                .has_many = has_many,
                                                .is_stalled = is_stalled,
                                                .last_resorts = apps_drain_last_resorts };
-  rn_timer_init(&a->slow, on_slow);
+  apps_slow_init(a);
   rn_timer_init(&a->release, on_release);
   rn_admission_init(&a->admission,
                     &(struct rn_admission_params){ .slots = { places, a->env->topo->lcore_count,

@@ -175,6 +175,11 @@ void rn_call_nudge(struct rn_call *c);
 void rn_call_judge(struct rn_call *c, bool others_wait);
 /* Whether c should get no slot now: it needs more bytes from a client that has stalled. */
 bool rn_call_is_stalled(const struct rn_call *c);
+/* c waits with an incomplete request. Lets rn_call_is_stalled learn whether its client is there. */
+void rn_call_ask(struct rn_call *c);
+/* Whether c's caller owes the rest of a message, and has stopped for a moment. Call it about every
+ * RN_PAUSE_LOOK_NS (flow/gauge.h) while c holds something that other calls wait for. */
+bool rn_call_has_paused(struct rn_call *c);
 
 /* Sets memory aside for the next answer or item, of len bytes. RN_OK; RN_ERR_AGAIN: the call waits
  * in line, and `room` follows; RN_ERR_LIMIT: there will be no room. Asking again keeps the place in

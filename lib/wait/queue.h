@@ -63,7 +63,8 @@ struct rn_queue {
 
 /* The counters that both sides keep: lib/schema/metrics/queue.def. */
 struct rn_wait_stats {
-  uint64_t waiting, waited, shed, full, expired, turned_back, batched, claims, unused, limited;
+  uint64_t waiting, waited, shed, full, expired, turned_back, batched, claims, unused, limited,
+      paused;
 };
 
 /* Makes q empty. `all` must outlive it. */

@@ -46,8 +46,10 @@ struct hold {
 
 /* The last look at which a call of a connection was stalled. */
 struct stall {
-  uint64_t at_ns; /* 0: never */
-  uint32_t moved; /* rn_quic_conn_moved_bytes then */
+  uint64_t at_ns;     /* 0: never */
+  uint32_t moved;     /* rn_quic_conn_moved_bytes then */
+  uint64_t asked_ns;  /* of the first rn_gauge_ask since the client was heard */
+  uint64_t probed_ns; /* of the last one */
 };
 
 struct call_flow {
@@ -56,9 +58,12 @@ struct call_flow {
   struct body *reserved; /* rn_call_reserve */
   struct rn_list answer_node; /* in the line of answers, or linked to itself */
   size_t answer_block;
-  uint32_t part;      /* the last result of rn_call_takes */
-  uint32_t item_left; /* bytes that an item in parts still lacks */
-  uint64_t granted;   /* the peer may send up to this offset */
+  uint32_t part;        /* the last result of rn_call_takes */
+  uint32_t item_left;   /* bytes that an item in parts still lacks */
+  uint64_t granted;     /* the peer may send up to this offset */
+  uint64_t peer_credit; /* rn_quic_stream_credit_end at the last look; 0: not known */
+  uint64_t told_ns;     /* when a proxy last said that the caller has paused */
+  struct rn_pause pause;
   struct rn_quic_window range;
   struct rn_tuning tuning;
   struct rn_credit credit;
@@ -77,7 +82,8 @@ struct room {
   size_t bytes;
   struct rn_list inputs, answers; /* the lines */
   struct rn_list holds;
-  struct rn_timer serve, look;
+  struct rn_timer serve, look, count;
+  size_t paused_bytes; /* of USE_INPUT, with callers that have paused; 0 while nothing waits */
   size_t waiting_bytes[1u << FLOW_CALLER_BITS]; /* of USE_WAITING, by caller */
 };
 

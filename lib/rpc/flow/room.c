@@ -5,6 +5,7 @@
  * finish. No connection is ended for the sake of a message that can wait.
  *
  * A line is served in order, but the last third of its memory is for connections that hold none.
+ * Blocks of callers that have paused do not count against the other callers.
  * If a line stands because its memory is with callers that lag, the largest of them loses. */
 #include "rpc/server_priv.h"
 #include "util/layout.h"
@@ -150,23 +151,34 @@ struct body *room_for_window(struct rn_call *c, size_t block) {
   return take_spare(c, block, WINDOW_PARTS);
 }
 
-static bool has_its_share(const struct rn_call *c, enum body_use use) {
-  const struct rn_share *s = c->v->room.shares[use];
-  return s->held[c->holder] > 0 && s->used >= parts(&c->v->room, LINE_PARTS) / 3 * 2;
+/* The bytes of USE_INPUT that do not count against a message of c. */
+static size_t excused_for(const struct rn_call *c, enum body_use use) {
+  const bool has_paused = use == USE_INPUT && c->flow.pause.since_ns != 0;
+  return has_paused ? 0 : c->v->room.paused_bytes;
 }
 
-static bool line_has_room(const struct rn_rpc_server *v, enum body_use use, size_t block) {
+static size_t used_for(const struct room *r, enum body_use use, size_t excused) {
+  return rn_beyond(r->shares[use]->used, use == USE_INPUT ? excused : 0);
+}
+
+static bool has_its_share(const struct rn_call *c, enum body_use use, size_t excused) {
+  const struct room *r = &c->v->room;
+  return r->shares[use]->held[c->holder] > 0 &&
+         used_for(r, use, excused) >= parts(r, LINE_PARTS) / 3 * 2;
+}
+
+static bool line_has_room(const struct rn_rpc_server *v, enum body_use use, size_t block,
+                          size_t excused) {
   const struct room *r = &v->room;
-  const size_t own = r->shares[use]->used;
-  const size_t both = r->shares[USE_INPUT]->used + r->shares[USE_OUTPUT]->used;
-  return own == 0 ||
-         (own + block <= parts(r, LINE_PARTS) && both + block <= parts(r, BOTH_LINES_PARTS) &&
-          stays_within(v, block, LARGE_PARTS));
+  const size_t both = used_for(r, USE_INPUT, excused) + r->shares[USE_OUTPUT]->used;
+  return r->shares[use]->used == 0 ||
+         (used_for(r, use, excused) + block <= parts(r, LINE_PARTS) &&
+          both + block <= parts(r, BOTH_LINES_PARTS) && stays_within(v, block, LARGE_PARTS));
 }
 
 struct body *room_for_message(struct rn_call *c, enum body_use use, size_t block) {
-  if (rn_list_empty(line_of(&c->v->room, use)) && !has_its_share(c, use) &&
-      line_has_room(c->v, use, block))
+  if (rn_list_empty(line_of(&c->v->room, use)) && !has_its_share(c, use, 0) &&
+      line_has_room(c->v, use, block, 0))
     return take_block(c, use, block);
   return block <= c->v->room.bytes / 64 ? take_spare(c, block, SPARE_PARTS) : NULL;
 }
@@ -198,6 +210,8 @@ static void join_line(struct rn_rpc_server *v, struct rn_list *before, struct rn
   serve_soon(v);
   if (!rn_timer_is_set(&v->room.look))
     rn_wheel_set(v->wheel, &v->room.look, server_now(v));
+  if (!rn_timer_is_set(&v->room.count))
+    rn_wheel_set(v->wheel, &v->room.count, server_now(v));
 }
 
 static void leave_line(struct rn_rpc_server *v, struct rn_list *n) {
@@ -284,20 +298,28 @@ static void end_wait(struct rn_call *c, enum body_use use, struct body *b) {
   server_leave(c);
 }
 
-static struct rn_call *next_in_line(struct room *r, enum body_use use) {
-  struct rn_list *line = line_of(r, use), *n = line->next;
+/* The first call that does not have its share yet gets the next block. Later ones pass it only
+ * with the memory of callers that have paused. NULL: there is no room. */
+static struct rn_call *next_in_line(struct rn_rpc_server *v, enum body_use use) {
+  struct rn_list *line = line_of(&v->room, use), *n = line->next;
+  bool is_first = true;
   for (uint32_t i = 0; i < LOOKED_AT && n != line; i++, n = n->next) {
     struct rn_call *c = waiter_of(n, use);
-    if (!has_its_share(c, use))
+    const size_t excused = excused_for(c, use);
+    if (has_its_share(c, use, excused) || (!is_first && excused == 0))
+      continue;
+    if (line_has_room(v, use, awaited_by(c, use), excused))
       return c;
+    if (excused == v->room.paused_bytes)
+      return NULL;
+    is_first = false;
   }
   return NULL;
 }
 
 static void serve_line(struct rn_rpc_server *v, enum body_use use) {
-  for (struct rn_call *c; (c = next_in_line(&v->room, use)) != NULL;) {
-    const size_t block = awaited_by(c, use);
-    struct body *b = line_has_room(v, use, block) ? take_block(c, use, block) : NULL;
+  for (struct rn_call *c; (c = next_in_line(v, use)) != NULL;) {
+    struct body *b = take_block(c, use, awaited_by(c, use));
     if (b == NULL)
       return;
     end_wait(c, use, b);
@@ -324,6 +346,31 @@ static void on_serve(struct rn_timer *t) {
 }
 
 /* ---- lines that stand ---- */
+
+/* A block counts only after the callers in line have had the time to show a pause too. */
+static void count_paused(struct rn_timer *t) {
+  struct rn_rpc_server *v = RN_LIST_ENTRY(t, struct rn_rpc_server, room.count);
+  struct room *r = &v->room;
+  bool any = false;
+  r->paused_bytes = 0;
+  if (!has_waiters(r))
+    return;
+  rn_wheel_set(v->wheel, t, server_now(v) + 2 * RN_PAUSE_LOOK_NS);
+  for (const struct rn_list *n = r->holds.next; n != &r->holds; n = n->next) {
+    const struct hold *h = RN_LIST_ENTRY(n, struct hold, node);
+    struct rn_call *c = h->use == USE_INPUT ? rn_quic_stream_user(h->s) : NULL;
+    if (c == NULL || !rn_call_has_paused(c))
+      continue;
+    any = true;
+    if (server_now(v) - c->flow.pause.since_ns >= 2 * RN_PAUSE_NS)
+      r->paused_bytes += (size_t)1 << h->order;
+  }
+  struct rn_list *n = r->inputs.next;
+  for (uint32_t i = 0; any && i < LOOKED_AT && n != &r->inputs; i++, n = n->next)
+    (void)rn_call_has_paused(waiter_of(n, USE_INPUT));
+  if (r->paused_bytes > 0)
+    on_serve(&r->serve);
+}
 
 #define MANY_CALLERS UINT64_MAX
 
@@ -475,4 +522,5 @@ void room_init(struct rn_rpc_server *v, void *mem) {
   rn_list_init(&r->holds);
   rn_timer_init(&r->serve, on_serve);
   rn_timer_init(&r->look, on_look);
+  rn_timer_init(&r->count, count_paused);
 }

@@ -1,5 +1,8 @@
 /* lib/rpc/flow/slow.c: judges callers that hold a slot or memory while other calls wait.
  *
+ * A caller has paused if it sends nothing of a message for a moment. That ends no call, but others
+ * may then use its slot and its part of the memory.
+ *
  * A caller is stalled if it owes the rest of a message, and sends none of it. It lags if it is
  * behind rpc.min_rate: time counts against it while the next bytes are up to it, and each byte pays
  * some of that time back. An unread response counts half, as readers give credit in large steps.
@@ -19,6 +22,8 @@
 /* A client may finish one message before the next. A connection that moves this many times the
  * rate excuses its messages, unless it is a proxy's, which carries those of many clients. */
 #define BUSY_RATES 8u
+/* A client that has moved this much is sending another message first. */
+#define BUSY_BYTES 1000u
 
 /* ---- the gauge ---- */
 
@@ -27,6 +32,12 @@ static int64_t paid_ns(const struct rn_rpc_server *v, uint32_t bytes) {
 }
 
 uint64_t *rn_gauge_counter(struct rn_rpc_server *v) { return &v->stats.slow_callers; }
+
+static void note_stall(struct rn_rpc_server *v, const struct rn_quic_conn *conn) {
+  struct stall *s = &v->room.stalls[rn_quic_conn_idx(conn)];
+  s->at_ns = server_now(v);
+  s->moved = (uint32_t)rn_quic_conn_moved_bytes(conn);
+}
 
 /* Accounts for the time since the last look. A caller that is excused begins anew. */
 static void measure(struct rn_rpc_server *v, struct rn_gauge *g, const struct rn_gauged *call) {
@@ -50,7 +61,7 @@ static void measure(struct rn_rpc_server *v, struct rn_gauge *g, const struct rn
   if (unsent && (sent == 0 || call->relayed) && paid_ns(v, of_conn) < span_ns) {
     g->wanted_ns = was.wanted_ns;
     if (!call->relayed)
-      v->room.stalls[rn_quic_conn_idx(conn)] = (struct stall){ g->at_ns, g->of_conn };
+      note_stall(v, conn);
   }
   if (v->cfg.min_rate_is_auto && call->relayed && rn_quic_conn_heard_ns(conn) < was.at_ns) {
     g->lag_ns = was.lag_ns; /* the link to the proxy is down, which says nothing about its client */
@@ -93,13 +104,58 @@ enum rn_reason rn_gauge_look(struct rn_rpc_server *v, struct rn_gauge *g,
   return call->begun ? RN_REASON_NONE : by_rate;
 }
 
+static uint64_t pause_of(const struct rn_quic_conn *conn) {
+  return RN_PAUSE_NS + 2 * rn_quic_conn_rtt_ns(conn);
+}
+
+/* QUIC does not repeat a lone PING. */
+void rn_gauge_ask(struct rn_rpc_server *v, struct rn_quic_conn *conn) {
+  struct stall *s = &v->room.stalls[rn_quic_conn_idx(conn)];
+  const uint64_t heard_ns = rn_quic_conn_heard_ns(conn), now_ns = server_now(v);
+  if (now_ns - rn_most(heard_ns, s->probed_ns) < RN_PAUSE_NS)
+    return;
+  if (s->asked_ns <= heard_ns)
+    s->asked_ns = now_ns;
+  s->probed_ns = now_ns;
+  rn_quic_conn_probe(conn);
+}
+
 /* A client whose waiting calls have used their credit cannot move. So a while after its stalled
  * calls have ended, any packet will do. */
 bool rn_gauge_is_stalled(const struct rn_rpc_server *v, const struct rn_quic_conn *conn) {
   const struct stall *s = &v->room.stalls[rn_quic_conn_idx(conn)];
+  if (s->asked_ns > rn_quic_conn_heard_ns(conn) && server_now(v) - s->asked_ns > pause_of(conn))
+    return true;
   return s->at_ns > rn_quic_conn_born_ns(conn) &&
          s->moved == (uint32_t)rn_quic_conn_moved_bytes(conn) &&
          (server_now(v) - s->at_ns < SLOW_NS || rn_quic_conn_heard_ns(conn) <= s->at_ns);
+}
+
+static bool note_pause(const struct rn_rpc_server *v, struct rn_pause *p, bool has_paused) {
+  if (!has_paused || p->since_ns == 0)
+    p->since_ns = has_paused ? server_now(v) : 0;
+  return has_paused;
+}
+
+bool rn_gauge_has_paused(struct rn_rpc_server *v, struct rn_pause *p, struct rn_quic_conn *conn,
+                         uint64_t sent, bool has_credit) {
+  const uint32_t of_conn = (uint32_t)rn_quic_conn_moved_bytes(conn);
+  p->has_stalled &= p->sent == (uint32_t)sent;
+  if (!has_credit || p->moved_ns == 0 || p->sent != (uint32_t)sent ||
+      of_conn - p->of_conn >= BUSY_BYTES) {
+    p->moved_ns = server_now(v);
+    p->sent = (uint32_t)sent;
+    p->of_conn = of_conn;
+  }
+  if (!has_credit) {
+    rn_gauge_ask(v, conn);
+    return note_pause(v, p, rn_gauge_is_stalled(v, conn));
+  }
+  const bool has_paused = server_now(v) - p->moved_ns > pause_of(conn);
+  if (has_paused && !p->has_stalled) /* once, or an abandoned message would hold up all others */
+    note_stall(v, conn);
+  p->has_stalled |= has_paused;
+  return note_pause(v, p, has_paused);
 }
 
 /* ---- calls ---- */
@@ -109,12 +165,48 @@ bool slow_is_relayed(const struct rn_call *c) {
   return call_has_context(c) && c->context.caller_addr.family != 0;
 }
 
+static bool awaits_input(const struct rn_call *c) {
+  return c->state != CALL_RUNNING && call_delivers(c) && c->input != INPUT_ENDED &&
+         !credit_is_withheld(c);
+}
+
+static bool is_partial(const struct rn_call *c) {
+  return c->state == CALL_READING || body_kept(c) > 0;
+}
+
+/* The credit for a stream's items says nothing, because its proxy may be reading them. */
+static bool proxy_tells_pause(struct rn_call *c) {
+  struct call_flow *f = &c->flow;
+  const uint64_t credit = rn_quic_stream_credit_end(c->s), now_ns = server_now(c->v);
+  if (c->state == CALL_READING && f->peer_credit != 0 && credit > f->peer_credit)
+    f->told_ns = now_ns;
+  else if (f->pause.sent != (uint32_t)c->received)
+    f->told_ns = 0;
+  f->peer_credit = credit;
+  f->pause.sent = (uint32_t)c->received;
+  return f->told_ns != 0 && now_ns - f->told_ns < 3 * RN_PAUSE_TELL_NS;
+}
+
+bool rn_call_has_paused(struct rn_call *c) {
+  struct rn_pause *p = &flow_of(c)->pause;
+  const bool is_withheld = credit_is_withheld(c);
+  if (!is_partial(c) || !(is_withheld || awaits_input(c)))
+    return note_pause(c->v, p, false);
+  if (slow_is_relayed(c))
+    return note_pause(c->v, p, proxy_tells_pause(c));
+  return rn_gauge_has_paused(c->v, p, rn_call_conn(c), c->received, !is_withheld);
+}
+
+void rn_call_ask(struct rn_call *c) {
+  if (!slow_is_relayed(c))
+    rn_gauge_ask(c->v, rn_call_conn(c));
+}
+
 static enum rn_reason verdict_on(struct rn_call *c, bool others_wait) {
   const struct rn_gauged call = { .s = c->s,
                                   .sent = c->received,
-                                  .awaits_input = c->state != CALL_RUNNING && call_delivers(c) &&
-                                                  c->input != INPUT_ENDED && !credit_is_withheld(c),
-                                  .is_partial = c->state == CALL_READING || body_kept(c) > 0,
+                                  .awaits_input = awaits_input(c),
+                                  .is_partial = is_partial(c),
                                   .begun = c->state != CALL_READING,
                                   .relayed = slow_is_relayed(c),
                                   .alone = !others_wait };

@@ -114,6 +114,8 @@ struct fwd_window {
 struct fwd_flow {
   struct fwd_window up, down;
   struct rn_gauge gauge;
+  struct rn_pause pause;
+  uint64_t told_ns;       /* when the worker last heard of that pause */
   uint32_t worker_credit; /* as queue_note_credit saw it last, modulo 2^32 */
   bool is_wanted; /* since the last look, the worker has said that calls wait for the slot */
   bool up_waited; /* at the last look, bytes of the request were on their way to a worker */
@@ -422,6 +424,8 @@ void queue_wait(struct fwd_call *k);
 void queue_give_up(struct fwd_call *k);
 /* The worker may have given credit to t, whose call has a flow. */
 void queue_note_credit(const struct fwd_try *t);
+/* Tells the worker if the client has paused within a unary request. */
+void queue_tell_pause(struct fwd_call *k);
 /* Why k has to give its slot to a call that waits, if it has to. Call it about once a second. */
 enum rn_reason queue_judge(struct fwd_call *k);
 

@@ -193,6 +193,26 @@ void queue_note_credit(const struct fwd_try *t) {
   flow->worker_credit = credit;
 }
 
+/* The client hears of new credit only in steps, so it must have plenty. */
+static bool has_credit(const struct fwd_call *k) {
+  return k->req.end <= k->req_credited + rn_quic_stream_window(k->client).first / 2;
+}
+
+void queue_tell_pause(struct fwd_call *k) {
+  struct fwd_flow *flow = call_flow(k);
+  const struct fwd_try *t = &k->tries[try_is_live(&k->tries[1])];
+  const uint64_t now_ns = forward_now(k->f);
+  if (call_is_asked(k) || k->relayed || k->client == NULL)
+    return;
+  struct rn_quic_conn *conn = rn_quic_stream_conn(k->client);
+  const bool listens = try_listens(t);
+  if (rn_gauge_has_paused(k->f->server, &flow->pause, conn, k->req.end, listens && has_credit(k)) &&
+      listens && t->blocks && now_ns - flow->told_ns >= RN_PAUSE_TELL_NS) {
+    flow->told_ns = now_ns;
+    rn_quic_stream_nudge(t->s);
+  }
+}
+
 enum rn_reason queue_judge(struct fwd_call *k) {
   struct rn_dispatch *d = k->f->dispatch;
   struct fwd_flow *flow = call_flow(k);
@@ -214,12 +234,9 @@ enum rn_reason queue_judge(struct fwd_call *k) {
   if (!(k->request == REQUEST_PARTIAL && others_wait) &&
       !(t->count != RN_SLOTS_NONE && rn_dispatch_is_wanted(d, t->count)))
     return RN_REASON_NONE;
-  /* The client hears of new credit only in steps, so it must have plenty. */
-  const bool has_credit =
-      k->req.end <= k->req_credited + rn_quic_stream_window(k->client).first / 2;
   const struct rn_gauged call = { .s = k->client,
                                   .sent = k->req.end,
-                                  .awaits_input = listens && !call_is_whole(k) && has_credit,
+                                  .awaits_input = listens && !call_is_whole(k) && has_credit(k),
                                   .is_partial = k->request == REQUEST_PARTIAL,
                                   .begun = call_is_asked(k),
                                   .alone = !others_wait,

@@ -81,6 +81,8 @@ void call_arm(struct fwd_call *k) {
   const uint64_t timeout_ns = call_timeout_ns(k), part_ns = timeout_ns / LOOKS;
   const uint64_t due = late_after(k, timeout_ns), look = try_look_ns(k);
   uint64_t at = forward_now(k->f) + (part_ns != 0 && part_ns < LOOK_NS ? part_ns : LOOK_NS);
+  if (!call_is_asked(k) && !k->relayed && k->place != PLACE_QUEUED)
+    at = rn_least(at, forward_now(k->f) + RN_PAUSE_LOOK_NS);
   at = rn_least(at, rn_least(due, k->expires_ns));
   if (k->has_empty && pump_meets_empty(k))
     at = forward_now(k->f);
@@ -133,6 +135,7 @@ static enum rn_reason reason_to_end(struct fwd_call *k) {
     return RN_REASON_FWD_EMPTY;
   if (call_late_ns(k) <= forward_now(k->f))
     return is_unread(k) ? RN_REASON_FWD_UNREAD : RN_REASON_FWD_LATE;
+  queue_tell_pause(k);
   return queue_judge(k);
 }
 

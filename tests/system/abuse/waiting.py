@@ -48,7 +48,7 @@ async def least_rate(a: Any) -> AsyncIterator[None]:
         a.place.node.ctl("reload")
 
 
-@case("half requests, trickling uploads and unread downloads in all slots, with rpc.min_rate set", on="alone", light=True, rpc_slow_callers=3)
+@case("half requests, trickling uploads and unread downloads in all slots, with rpc.min_rate set", on="alone", light=True, rpc_slow_callers=2, queue_paused=1)
 async def slow_callers(a: Any) -> None:
     async def trickle(streams: list[Stream]) -> None:
         while True:

@@ -218,6 +218,31 @@ TEST_WITH(a_large_request_stays_with_its_client_until_it_has_a_place, begin_with
   assert_true(h->done == 1 && h->code == RPCNET_CODE_OK && stats().calls == 2);
 }
 
+TEST_WITH(a_request_that_stops_gives_its_place_back_and_keeps_its_turn, begin_with_one_place,
+          stop) {
+  enum { PARAMS = 100000 };
+  static uint8_t request[RN_WIRE_REQUEST_HEAD_BYTES(8) + PARAMS];
+  struct rn_quic_stream *s = NULL;
+  rn_wire_request_head(request, 1, "app.echo", 8, PARAMS);
+  assert_int_equal(rn_quic_stream_open(crate, &s), RN_OK);
+  rn_quic_stream_own(s, &rn_quic_stream_ignored, NULL);
+  assert_int_equal(rn_quic_stream_write(s, request, sizeof(request) - 1, false), RN_OK);
+  turns(1000);
+  assert_true(stats().places_used == 1 && module->admission.stats.paused == 0);
+  const struct heard *first = job(other, "app.echo", 5);
+  turns(50);
+  assert_true(app->count == 1 && module->admission.stats.paused == 1);
+  const struct heard *second = job(other, "app.echo", 5);
+  assert_int_equal(rn_quic_stream_write(s, "", 1, false), RN_OK);
+  turns(20);
+  assert_int_equal(stats().waiting, 2);
+  finish();
+  finish();
+  assert_true(first->done == 1 && second->done == 0);
+  finish();
+  assert_true(second->done == 1 && rn_rpc_server_stats(w->rpc_server)->errors == 0);
+}
+
 TEST_WITH(a_cancelled_job_keeps_its_place_until_its_handler_ends, begin_with_one_place, stop) {
   rn_rpc_client_cancel(job(other, "app.echo", 5)->call);
   app->is_deaf = true;

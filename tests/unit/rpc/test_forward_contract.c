@@ -69,7 +69,7 @@ static int setup(void **state) {
   d->pool_params.config.keeps_silent = true;
   d->base.params.config.idle_timeout_ns = world->client.base.params.config.idle_timeout_ns = 0;
   for (uint32_t i = 0; i < world->worker_count; i++)
-    world->workers[i].server_limits.methods += 2;
+    world->workers[i].server_limits.methods += 3;
   world_start();
   for (uint32_t i = 0; i < 2 * world->worker_count; i++)
     assert_int_equal(rn_rpc_server_add(world->workers[i / 2].server, &handlers[i % 2]), RN_OK);
@@ -389,6 +389,40 @@ TEST_WITH(a_client_does_not_lose_a_slot_to_the_claim_for_its_own_call, setup, fi
   world->dir.routes[0].cfg.max_per_worker = 1;
   assert_int_equal(
       seconds_of((struct feeder){ .within_item = true, .is_wanted = true, .has_call = true }), 0);
+}
+
+static void note_call(struct rn_call *c, bool is_whole) {
+  (void)is_whole;
+  seen.call = c;
+}
+
+static void forget_call(struct rn_call *c) {
+  (void)c;
+  seen.call = NULL;
+}
+
+TEST_WITH(the_worker_hears_of_a_pause_but_not_of_a_slow_link, setup, finish) {
+  static const struct rn_handler large = {
+    .name = "large", .admit = note_call, .request = on_request, .cancel = forget_call
+  };
+  static uint8_t head[1 + RN_WIRE_REQUEST_HEAD_BYTES(5)] = { RN_BLOCK_EMPTY }, piece[100];
+  struct rn_quic_stream *s = NULL;
+  for (uint32_t i = 0; i < world->worker_count; i++)
+    assert_int_equal(rn_rpc_server_add(world->workers[i].server, &large), RN_OK);
+  rn_wire_request_head(head + 1, 1, "large", 5, 1000000);
+  assert_int_equal(rn_quic_stream_open(world->conn, &s), RN_OK);
+  rn_quic_stream_own(s, &rn_quic_stream_ignored, NULL);
+  assert_int_equal(rn_quic_stream_write(s, head, sizeof(head), false), RN_OK);
+  for (int i = 0; i < 40; i++) {
+    assert_int_equal(rn_quic_stream_write(s, piece, sizeof(piece), false), RN_OK);
+    run_ms(50);
+    assert_false(rn_call_has_paused(seen.call));
+  }
+  for (int i = 0; i < 10; i++) {
+    run_ms(200);
+    assert_true(rn_call_has_paused(seen.call));
+  }
+  assert_int_equal(stats()->errors, 0);
 }
 
 /* The other client is a gateway's user, and comes after the stalled client's next turn. */

@@ -325,6 +325,73 @@ TEST_WITH(a_new_client_does_not_inherit_a_stall, setup, leave) {
   assert_false(rn_call_is_stalled(k->served));
 }
 
+/* ---- pauses ---- */
+
+/* After how many milliseconds k has paused; 0: it has not within 3 s. */
+static uint64_t pauses_after(const struct caller *k) {
+  for (uint64_t ms = 25; ms <= 3000; ms += 25) {
+    run_ms(25);
+    if (rn_call_has_paused(k->served))
+      return ms;
+  }
+  return 0;
+}
+
+TEST_WITH(a_request_pauses_only_when_its_client_sends_nothing_else, setup, leave) {
+  const struct caller *k = begin("job", 0, LARGE), *other = upload(0);
+  world->client.host->link.rate_bytes_s = 50000;
+  world->client.host->link.queue_ns = 200 * MS;
+  sends(other, LARGE);
+  assert_int_equal(pauses_after(k), 0);
+  world->client.host->link.rate_bytes_s = 0;
+  run_ms(1000);
+  assert_in_range(pauses_after(k), 100, 400);
+  assert_true(rn_call_is_stalled(k->served) && !rn_call_has_paused(other->served));
+  sends(k, 1);
+  run_ms(10);
+  assert_false(rn_call_has_paused(k->served) || rn_call_is_stalled(k->served));
+}
+
+TEST_WITH(a_proxys_request_pauses_only_while_the_proxy_says_so, setup, leave) {
+  const struct caller *k = begin("job", 7, LARGE);
+  sends(k, ITEM);
+  assert_int_equal(pauses_after(k), 0);
+  rn_quic_stream_nudge(k->s);
+  assert_int_equal(pauses_after(k), 25);
+  run_ms(1000);
+  assert_false(rn_call_has_paused(k->served));
+}
+
+TEST_WITH(a_client_that_waits_is_stalled_only_if_it_does_not_answer, setup, leave) {
+  const struct caller *k = begin("job", 0, LARGE);
+  for (int frozen = 0; frozen <= 1; frozen++) {
+    run_ms(1000);
+    world->client.host->still_until_ns = frozen ? net_now(world->net) + 1000 * MS : 0;
+    rn_call_ask(k->served);
+    run_ms(200);
+    assert_int_equal(rn_call_is_stalled(k->served), frozen);
+  }
+  run_ms(1000);
+  rn_call_ask(k->served);
+  run_ms(10);
+  assert_false(rn_call_is_stalled(k->served));
+}
+
+TEST_WITH(requests_that_have_paused_keep_no_other_from_memory, setup, leave) {
+  for (int i = 0; i < 6; i++, dial()) {
+    sends(begin("job", 0, LARGE), LARGE - 1);
+    run_ms(100);
+  }
+  struct caller *k = begin("job", 0, LARGE);
+  sends(k, LARGE);
+  reads_all(k, 700);
+  assert_true(worker_stats(0)->body_waits > 0);
+  for (int i = 0; i < 6; i++) {
+    sends(&callers[i], 1);
+    reads_all(&callers[i], 500);
+  }
+}
+
 /* ---- credit ---- */
 
 /* Returns the credit that a burst has earned a stream, which then idles. */

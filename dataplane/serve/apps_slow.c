@@ -1,0 +1,94 @@
+/* dataplane/serve/apps_slow.c: callers that hold a slot and do not use it. rpc/flow/slow.c has the
+ * rules.
+ *
+ * A large request gets credit only when it has a slot. If it then stops arriving while other calls
+ * wait, it gives the slot back, and keeps its credit. Once it is whole, it waits in its old turn. */
+#include "dataplane/serve/apps_priv.h"
+#include "rpc/flow/gauge.h"
+
+#define SLOW_LOOK_NS  UINT64_C(1000000000)
+#define ASKED_AT_ONCE 512u /* calls of each method */
+
+void apps_slow_watch(struct apps *a) {
+  if (!rn_timer_is_set(&a->slow))
+    rn_wheel_set(a->wheel, &a->slow, apps_now(a) + SLOW_LOOK_NS);
+}
+
+void apps_slow_await_request(struct apps *a, struct app_call *c) {
+  /* A director will send more than it keeps. ATTEMPTS says that an earlier hop keeps it all. */
+  c->entry.no_queue &= (rn_call_fields(c->rpc)->has & RN_HAS(ATTEMPTS)) != 0;
+  rn_list_push_back(&a->apps[c->entry.thread].coming, &c->node);
+  apps_slow_watch(a);
+  if (!rn_timer_is_set(&a->pause))
+    rn_wheel_set(a->wheel, &a->pause, apps_now(a) + RN_PAUSE_LOOK_NS);
+}
+
+/* Finds the clients that have stopped before each of them has blocked a slot for a moment. */
+static void ask_waiting(struct apps *a) {
+  const struct rn_list *hungry = &a->admission.hungry;
+  for (const struct rn_list *n = hungry->next; n != hungry; n = n->next) {
+    struct rn_queue *q = &RN_LIST_ENTRY(n, struct rn_wait_method, hungry)->queue;
+    for (uint32_t i = 0; i < q->count && i < ASKED_AT_ONCE; i++) {
+      const struct app_call *c = RN_LIST_ENTRY(rn_queue_visit(q), struct app_call, entry.w);
+      if (!c->entry.is_claim && !c->has_request)
+        rn_call_ask(c->rpc);
+    }
+  }
+}
+
+/* Returns whether any of the calls has given its slot back. */
+static bool release_paused(struct apps *a, struct rn_list *coming) {
+  const uint64_t before = a->admission.stats.paused;
+  for (struct rn_list *n = coming->next; n != coming;) {
+    struct app_call *c = RN_LIST_ENTRY(n, struct app_call, node);
+    n = n->next;
+    if (!rn_admission_is_wanted(&a->admission, &c->entry) || !rn_call_has_paused(c->rpc))
+      continue;
+    c->entry.no_queue = false; /* to be turned back would mean to send it all again */
+    rn_list_remove(&c->node);
+    rn_admission_leave(&a->admission, &c->entry);
+    a->admission.stats.paused++;
+  }
+  return a->admission.stats.paused != before;
+}
+
+static void on_pause(struct rn_timer *t) {
+  struct apps *a = RN_LIST_ENTRY(t, struct apps, pause);
+  bool any = false;
+  RN_BITSET_EACH (i, &a->used) {
+    any |= release_paused(a, &a->apps[i].coming);
+    if (!rn_list_empty(&a->apps[i].coming))
+      rn_wheel_set(a->wheel, t, apps_now(a) + RN_PAUSE_LOOK_NS);
+  }
+  if (any)
+    ask_waiting(a);
+}
+
+/* Ends the calls whose clients hold a slot that others wait for, and are stalled or too slow. */
+static void end_slow(struct apps *a, struct rn_list *calls) {
+  for (struct rn_list *n = calls->next; n != calls;) {
+    struct app_call *c = RN_LIST_ENTRY(n, struct app_call, node);
+    n = n->next;
+    if (c->rpc != NULL && rn_admission_is_wanted(&a->admission, &c->entry))
+      rn_call_judge(c->rpc, rn_admission_others_wait(&a->admission, &c->entry));
+  }
+}
+
+static void on_slow(struct rn_timer *t) {
+  struct apps *a = RN_LIST_ENTRY(t, struct apps, slow);
+  RN_BITSET_EACH (i, &a->used) {
+    struct attached *app = &a->apps[i];
+    if (a->admission.threads[app->idx].open > 0 || a->waiting->used > 0)
+      apps_slow_watch(a);
+    if (app->has_declared || a->waiting->used > 0) {
+      end_slow(a, &app->coming);
+      end_slow(a, &app->calls);
+    }
+  }
+  ask_waiting(a);
+}
+
+void apps_slow_init(struct apps *a) {
+  rn_timer_init(&a->slow, on_slow);
+  rn_timer_init(&a->pause, on_pause);
+}
