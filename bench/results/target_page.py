@@ -40,11 +40,15 @@ NOTES = (
          "because the hypervisor has paused its core, and threads of the kernel. The workers do not poll at 2,000 calls a second. "
          "A machine whose pauses exceed the bound cannot show this target. A further yield to an application that shares an lcore's core was tried, and gained nothing."),
     Note("The whole path beside large calls", ("bench/run --only path_beside",),
-         "Each lcore bounds the bulk of a turn, but on this path that gains nothing over the earlier build. Worker, application and both clients share one core, "
-         "and small and large calls share the worker's connection. No profile was taken."),
+         "Worker, application and both clients share one core, and the bounds of an lcore do not limit the other processes. "
+         "Four levers were tried: no queues of received datagrams, no bounds at all, "
+         "and 32 KiB or 64 KiB of bulk in flight. None changed the p99 by more than identical programs differ, and 32 KiB cost a tenth of the bulk rate. "
+         "The kernel takes about 40 % of the time of director and worker, mostly to clear and copy pages for sends. "
+         "AES-GCM takes a fifth to a quarter, and the queue of heavy work 1 %."),
     Note("The cost of the whole path", ("bench/run --only path whole path",),
-         "`bench/guard/run` counts up to a tenth more instructions for a small call than it has recorded. "
-         "The bounds on heavy work also shorten the turns. No lever was tried yet."),
+         "Under callgrind, director and worker each take 3.5 % more instructions for a small call than the earlier build. "
+         "These are spread over the marks of methods, the call's context and the balancer's record of each method, and no function stands out in the profile. "
+         "Switching off the bounds on heavy work gained nothing. Two starts of the same program differ by as much as the two builds do."),
     Note("Handshakes", ("bench/run --only handshakes",),
          "No lever is known. OpenSSL takes the largest share of the lcore's time. Leaving out session tickets saves nothing."),
     Note("Client library", ("bench/run --only client librpcnet, 64",), "Much of the client's time is spent in the kernel."),
@@ -52,6 +56,9 @@ NOTES = (
          "Node and application share a core, and switch at least twice for each 64 calls."),
     Note("Datagrams over shared memory", ("bench/ports vhost_user, 64 B", "bench/ports vhost_user, 1,200 B"),
          "Our port copies each packet, and writes its headers and checksums."),
+    Note("Datagrams through the kernel", ("bench/ports af_packet,", "bench/ports af_xdp,"),
+         "These are targets of the port alone, which parses each datagram and writes its headers and checksums, where testpmd swaps addresses in place. "
+         "With `af_packet`, our port takes less busy time for a datagram than testpmd. No profile was taken, and no lever was tried."),
     Note("A call's context", ("bench/guard/run",), "Most of the further instructions decrypt the longer request, and read the context."),
 )
 Miss = tuple[str, str, str, str]  # command, what, measured, target

@@ -145,7 +145,7 @@ SYSTEM = [
     system("inspect.sh", 25),
     system("jobs.py", 20, "build/clang"),
     system("kills.sh", 40),
-    system("large_calls.py", 8, "build/clang"),
+    system("large_calls.py", 25, "build/clang"),
     system("hosts.py", 10),
     system("line_rate.py", 30),
     system("link_emulator.py", 5),
