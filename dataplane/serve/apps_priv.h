@@ -163,7 +163,7 @@ struct app_call {
   struct rn_call *rpc; /* NULL: the caller is gone */
   struct app_method *method;
   struct attached *app; /* NULL: it is not given to any */
-  struct rn_list node;  /* in `calls`, `ready` or `coming` of an attachment */
+  struct rn_list node;  /* in `calls`, `ready` or `coming` of an attachment, or in `whole` */
   struct rn_list due;   /* in app->due */
 
   const uint8_t *params;
@@ -183,6 +183,7 @@ struct app_call {
   bool is_kept;              /* the params are kept, so the call can go to another attachment */
   bool stays_kept;           /* the params are not dropped when they are sent */
   bool has_request;          /* its params have come, or its stream is open */
+  bool had_slot;             /* it has given its slot back while its request was arriving */
   bool is_returnable;        /* its attachment may give it back */
   bool is_probe;             /* of an attachment that was ejected */
   bool was_held_back;        /* already counted in stats.held_back */
@@ -232,6 +233,7 @@ struct apps {
   struct rn_timer again;   /* wakes the lcore while something waits for room in a ring */
   struct rn_timer slow;    /* looks for slow clients that hold places */
   struct rn_timer pause;   /* looks for requests that have stopped arriving */
+  struct rn_list whole;    /* calls that wait for a slot with all of a large request */
   struct rn_timer release; /* of the withheld places of groups */
   struct rn_timer look;    /* at the attachments that are a last resort */
   struct apps_horizons *horizons; /* shared; one for each lcore */

@@ -2,6 +2,7 @@
  * refused, and claims are granted. An attachment is a thread there. */
 #include "dataplane/serve/apps_priv.h"
 #include "quic/liveness.h"
+#include "quic/window.h"
 #include "util/err.h"
 #include "wire/rpc.h"
 
@@ -170,9 +171,10 @@ static void send_away(struct apps *a, struct app_call *c, enum rn_verdict why) {
   rn_call_send_back(rpc, &st);
 }
 
-/* A client that speaks only the Rust crate's protocol does not retry a call that has not run. */
+/* A client that speaks only the Rust crate's protocol does not retry a call that has not run. A
+ * director drops a large request once it has a slot. */
 bool apps_can_go_elsewhere(const struct app_call *c) {
-  return rn_quic_conn_has_blocks(rn_call_conn(c->rpc)) &&
+  return !c->had_slot && rn_quic_conn_has_blocks(rn_call_conn(c->rpc)) &&
          (rn_call_traits(c->rpc) & RN_TRAIT_LAST_RESORT) == 0;
 }
 
@@ -193,6 +195,8 @@ void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict ver
       rn_call_has_run(c->rpc);
     if (!c->has_request)
       apps_slow_watch(a);
+    else if (c->params_bytes > RN_QUIC_FIRST_WINDOW)
+      rn_list_push_back(&a->whole, &c->node);
     rn_call_wait(c->rpc);
   }
 }
@@ -227,6 +231,7 @@ static void on_start(void *ctx, struct rn_entry *e) {
   struct app_call *c = call_at(e);
   if (a->env->page != NULL)
     rn_stats_hist_add(a->env->page, RN_HIST_queue_wait_ns, apps_now(a) - e->w.since_ns, 1);
+  rn_list_remove(&c->node);
   go_on(a, c);
   rn_call_proceed(c->rpc);
 }
@@ -275,7 +280,10 @@ static bool has_many(void *ctx, struct rn_entry *e, uint32_t most) {
 
 static bool is_stalled(void *ctx, const struct rn_entry *e) {
   (void)ctx;
-  return rn_call_is_stalled(call_at(e)->rpc);
+  if (!rn_call_is_stalled(call_at(e)->rpc))
+    return false;
+  rn_call_ask(call_at(e)->rpc); /* the last PING may have been lost */
+  return true;
 }
 
 static void wake(void *ctx, uint32_t lcore_idx) { rn_app_maps_wake_lcore(ctx, lcore_idx); }

@@ -2,7 +2,8 @@
  * rules.
  *
  * A large request gets credit only when it has a slot. If it then stops arriving while other calls
- * wait, it gives the slot back, and keeps its credit. Once it is whole, it waits in its old turn. */
+ * wait, it gives the slot back, and keeps its credit. Once it is whole, it waits in its old turn.
+ * It then holds memory, so a request that has a slot and lacks memory gives way to it. */
 #include "dataplane/serve/apps_priv.h"
 #include "rpc/flow/gauge.h"
 
@@ -36,6 +37,13 @@ static void ask_waiting(struct apps *a) {
   }
 }
 
+static void give_slot_back(struct apps *a, struct app_call *c) {
+  c->had_slot = true;
+  c->entry.no_queue = false; /* to be turned back would mean to send it all again */
+  rn_list_remove(&c->node);
+  rn_admission_leave(&a->admission, &c->entry);
+}
+
 /* Returns whether any of the calls has given its slot back. */
 static bool release_paused(struct apps *a, struct rn_list *coming) {
   const uint64_t before = a->admission.stats.paused;
@@ -44,19 +52,49 @@ static bool release_paused(struct apps *a, struct rn_list *coming) {
     n = n->next;
     if (!rn_admission_is_wanted(&a->admission, &c->entry) || !rn_call_has_paused(c->rpc))
       continue;
-    c->entry.no_queue = false; /* to be turned back would mean to send it all again */
-    rn_list_remove(&c->node);
-    rn_admission_leave(&a->admission, &c->entry);
+    give_slot_back(a, c);
     a->admission.stats.paused++;
   }
   return a->admission.stats.paused != before;
+}
+
+/* The first call that waits with a whole request for a slot of c's thread; NULL: there is none. */
+static struct app_call *whole_rival(const struct apps *a, const struct app_call *c) {
+  for (struct rn_list *n = a->whole.next; n != &a->whole; n = n->next) {
+    struct app_call *w = RN_LIST_ENTRY(n, struct app_call, node);
+    const struct rn_wait_method *m = w->entry.method;
+    if (rn_bitset_has(&m->threads, c->entry.thread) &&
+        (m->groups[c->entry.thread] == c->entry.group || c->entry.has_slot))
+      return w;
+  }
+  return NULL;
+}
+
+/* Without this, each of the two calls could wait for what the other has. */
+static void yield_to_whole(struct apps *a, struct rn_list *coming) {
+  for (struct rn_list *n = coming->next; n != coming; n = n->next) {
+    struct app_call *c = RN_LIST_ENTRY(n, struct app_call, node);
+    if (!rn_call_lacks_memory(c->rpc) || !rn_admission_is_wanted(&a->admission, &c->entry))
+      continue;
+    struct app_call *w = whole_rival(a, c);
+    if (w == NULL)
+      continue;
+    give_slot_back(a, c);
+    (void)rn_admission_hasten(&a->admission, &w->entry);
+    apps_queue_again(a, c);
+    return;
+  }
 }
 
 static void on_pause(struct rn_timer *t) {
   struct apps *a = RN_LIST_ENTRY(t, struct apps, pause);
   bool any = false;
   RN_BITSET_EACH (i, &a->used) {
+    if (a->apps[i].state != APP_OPEN) /* its slots are not for other calls */
+      continue;
     any |= release_paused(a, &a->apps[i].coming);
+    if (!rn_list_empty(&a->whole))
+      yield_to_whole(a, &a->apps[i].coming);
     if (!rn_list_empty(&a->apps[i].coming))
       rn_wheel_set(a->wheel, t, apps_now(a) + RN_PAUSE_LOOK_NS);
   }
@@ -89,6 +127,7 @@ static void on_slow(struct rn_timer *t) {
 }
 
 void apps_slow_init(struct apps *a) {
+  rn_list_init(&a->whole);
   rn_timer_init(&a->slow, on_slow);
   rn_timer_init(&a->pause, on_pause);
 }

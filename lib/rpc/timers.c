@@ -104,6 +104,8 @@ void rn_call_wait(struct rn_call *c) {
   /* No response will take the acknowledgement along, and its timer would wake the lcore again. */
   if (c->v->waited_ns > RN_QUIC_ACK_WAIT_NS && c->s != NULL)
     rn_quic_conn_ack(rn_quic_stream_conn(c->s));
+  if (c->has_flow) /* memory is for the calls that have a slot */
+    room_await_no_more(c);
   if (c->state == CALL_READING)
     start_reading_time(c, 0);
 }

@@ -412,6 +412,13 @@ static void serve(struct rn_admission *a, struct rn_entry *e) {
   grant(a, e, part < GRANT_ROOM_MOST ? 1 + (uint32_t)part : GRANT_ROOM_MOST);
 }
 
+bool rn_admission_hasten(struct rn_admission *a, struct rn_entry *e) {
+  if (!admission_take(a, e, 0))
+    return false;
+  serve(a, e);
+  return true;
+}
+
 /* Grants the oldest claim without a slot, if half of the backlog is gone. */
 static bool refill_backlog(struct rn_admission *a, struct rn_wait_method *m) {
   if (m->claims == 0)

@@ -200,6 +200,8 @@ void rn_admission_occupy(struct rn_admission *a, struct rn_entry *e, uint32_t sl
 void rn_admission_vacate(struct rn_admission *a, struct rn_entry *e);
 /* Moves a PLACED call that has not begun to one of these threads. False: none has a free slot. */
 bool rn_admission_move(struct rn_admission *a, struct rn_entry *e, const struct rn_bitset *threads);
+/* Starts a WAITING call ahead of its queue. False: it finds no free slot. */
+bool rn_admission_hasten(struct rn_admission *a, struct rn_entry *e);
 /* Gives back all that e has, in any state. It is NEW then. */
 void rn_admission_leave(struct rn_admission *a, struct rn_entry *e);
 

@@ -202,7 +202,7 @@ bool credit_is_withheld(const struct rn_call *c) {
 
 __attribute__((noinline)) void credit_stream(struct rn_call *c) {
   struct call_flow *f = flow_of(c);
-  if (f->peer_credit == 0 && c->state == CALL_READING)
+  if (c->state == CALL_READING) /* a pause that a proxy has told before these bytes is over */
     f->peer_credit = rn_quic_stream_credit_end(c->s);
   if (call_waits(c))
     room_await_no_more(c);

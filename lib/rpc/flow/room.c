@@ -238,6 +238,10 @@ void room_await(struct rn_call *c, size_t block, size_t step) {
 
 void room_await_no_more(struct rn_call *c) { leave_line(c->v, &c->flow.node); }
 
+bool rn_call_lacks_memory(const struct rn_call *c) {
+  return c->state == CALL_READING && c->has_flow && !rn_list_empty(&c->flow.node);
+}
+
 void room_leave(struct rn_call *c) {
   leave_line(c->v, &c->flow.node);
   rn_credit_return(&c->v->room.windows, &c->flow.credit);

@@ -71,7 +71,7 @@ static struct heard *fresh(void) {
 static uint32_t ticket; /* of the next calls and claims; 0: none */
 
 static struct heard *job(struct rn_quic_conn *conn, const char *method, size_t len) {
-  static uint8_t params[1u << 20];
+  static uint8_t params[9u << 20];
   const struct rn_context x = { .has = (conn == dispatcher ? RN_HAS(NO_QUEUE) : 0) |
                                        (ticket != 0 ? RN_HAS(TICKET) : 0),
                                 .ticket = ticket };
@@ -241,6 +241,63 @@ TEST_WITH(a_request_that_stops_gives_its_place_back_and_keeps_its_turn, begin_wi
   assert_true(first->done == 1 && second->done == 0);
   finish();
   assert_true(second->done == 1 && rn_rpc_server_stats(w->rpc_server)->errors == 0);
+}
+
+/* Sends all but the last byte of a request, as far as the node takes it. */
+static struct rn_quic_stream *all_but_a_byte(struct rn_quic_conn *conn, size_t params) {
+  static uint8_t request[1 + RN_WIRE_REQUEST_HEAD_BYTES(8) + (9u << 20)] = { RN_BLOCK_EMPTY };
+  const size_t all = RN_WIRE_REQUEST_HEAD_BYTES(8) + params;
+  struct rn_quic_stream *s = NULL;
+  rn_wire_request_head(request + 1, 1, "app.echo", 8, params);
+  assert_int_equal(rn_quic_stream_open(conn, &s), RN_OK);
+  rn_quic_stream_own(s, &rn_quic_stream_ignored, NULL);
+  for (size_t sent = 0, waits = 0; sent < all; waits++) {
+    const size_t len = all - sent < 65536 ? all - sent : 65536;
+    assert_true(waits < 5000);
+    sent += rn_quic_stream_write(s, request + sent, len, false) == RN_OK ? len : 0;
+    turns(2);
+  }
+  turns(300);
+  return s;
+}
+
+TEST_WITH(whole_requests_and_one_without_memory_do_not_wait_for_each_other, begin_with_one_place,
+          stop) {
+  enum { PAUSED = 3 }; /* their blocks fill three quarters of the memory */
+  const struct rn_rpc_server_config cfg = { .max_request_bytes = 16u << 20,
+                                            .max_item_bytes = 8u << 20,
+                                            .request_timeout_ns = 35000 * MS };
+  struct rn_quic_stream *paused[PAUSED];
+  assert_int_equal(rn_rpc_server_configure(w->rpc_server, &cfg), RN_OK);
+  for (int i = 0; i < PAUSED; i++)
+    paused[i] = all_but_a_byte(dial_from((uint16_t)(5000 + i)), 9u << 20);
+  const struct heard *h = job(other, "app.echo", 9u << 20);
+  turns(300);
+  assert_int_equal(module->admission.stats.paused, PAUSED);
+  assert_int_equal(rn_rpc_server_stats(w->rpc_server)->body_waiting, 1);
+  for (int i = 0; i < PAUSED; i++)
+    assert_int_equal(rn_quic_stream_write(paused[i], "", 1, false), RN_OK);
+  for (int i = 0; i <= PAUSED; i++) {
+    for (int ms = 0; ms < 3000 && app->count == 0; ms++)
+      turns(1);
+    turns(500);
+    finish();
+  }
+  assert_true(h->done == 1 && rn_rpc_server_stats(w->rpc_server)->errors == 0);
+}
+
+TEST_WITH(a_drain_finishes_a_request_that_has_paused, begin_with_one_place, stop) {
+  struct rn_quic_stream *s = all_but_a_byte(dispatcher, 100000);
+  job(other, "app.echo", 5);
+  turns(50);
+  assert_int_equal(module->admission.stats.paused, 1);
+  module->is_draining = true;
+  assert_int_equal(rn_quic_stream_write(s, "", 1, false), RN_OK);
+  turns(20);
+  finish();
+  turns(20);
+  finish();
+  assert_int_equal(rn_rpc_server_stats(w->rpc_server)->errors, 0);
 }
 
 TEST_WITH(a_cancelled_job_keeps_its_place_until_its_handler_ends, begin_with_one_place, stop) {

@@ -360,6 +360,10 @@ TEST_WITH(a_proxys_request_pauses_only_while_the_proxy_says_so, setup, leave) {
   assert_int_equal(pauses_after(k), 25);
   run_ms(1000);
   assert_false(rn_call_has_paused(k->served));
+  rn_quic_stream_nudge(k->s); /* nobody looks, and then the request goes on */
+  run_ms(10);
+  sends(k, ITEM);
+  assert_int_equal(pauses_after(k), 0);
 }
 
 TEST_WITH(a_client_that_waits_is_stalled_only_if_it_does_not_answer, setup, leave) {
