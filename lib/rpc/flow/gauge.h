@@ -51,8 +51,8 @@ enum rn_reason rn_gauge_look(struct rn_rpc_server *v, struct rn_gauge *g,
  * send. */
 void rn_gauge_ask(struct rn_rpc_server *v, struct rn_quic_conn *conn);
 /* Whether a client has paused within a message, of which `sent` bytes have come: it sends nothing
- * of that, and next to nothing else. Without credit, it has paused if rn_gauge_is_stalled. Call this
- * about every RN_PAUSE_LOOK_NS while the answer matters. */
+ * of that, and next to nothing else. Without credit, it has paused if rn_gauge_is_stalled. Call
+ * this about every RN_PAUSE_LOOK_NS while the answer matters. */
 bool rn_gauge_has_paused(struct rn_rpc_server *v, struct rn_pause *p, struct rn_quic_conn *conn,
                          uint64_t sent, bool has_credit);
 /* Whether the client has stopped within a message and has not moved since, or does not answer

@@ -352,7 +352,7 @@ TEST_WITH(a_request_pauses_only_when_its_client_sends_nothing_else, setup, leave
   assert_false(rn_call_has_paused(k->served) || rn_call_is_stalled(k->served));
 }
 
-TEST_WITH(a_proxys_request_pauses_only_while_the_proxy_says_so, setup, leave) {
+TEST_WITH(a_proxys_request_pauses_only_while_the_proxy_reports_it, setup, leave) {
   const struct caller *k = begin("job", 7, LARGE);
   sends(k, ITEM);
   assert_int_equal(pauses_after(k), 0);
