@@ -20,7 +20,7 @@ within 10 grep -q 'successfully booted' "$log"
 dockerd --containerd /run/containerd/containerd.sock --iptables=false --ip6tables=false --bridge=none --storage-driver vfs --data-root /tmp/docker >"$log" 2>&1 &
 mkdir -p "$work/image/usr/bin" build/topology
 mount -t tmpfs none build/topology
-cp "$build"/{control/rpcnetd,control/rpcnet-control,dataplane/rpcnet-dataplane,tools/rpcnetctl} "$work/image/usr/bin"
+cp "$build"/{control/rpcnetd,control/rpcnet-{control,resolve,relay},dataplane/rpcnet-dataplane,tools/rpcnetctl} "$work/image/usr/bin"
 ldd "$work"/image/usr/bin/* | grep -oP '\s\K/lib\S*' | sort -u | xargs cp -L --parents -t "$work/image"
 cp -L "$build/sdk/client/librpcnet.so.0" "$work/image/lib"
 mkdir -p "$work/image/run" "$work/image/var/run"

@@ -120,16 +120,23 @@ part_vlan() {
 
   # The card's packet socket sees the VLAN's frames too. These are for the card's own address.
   address near 0 1
-  start_on 'card under a VLAN' near
+  start_on 'card under a VLAN' 'near, local_calls: false'
   check 'card under a VLAN: a call without a tag is answered' within 3 answers
   ip -n far route add 10.0.0.1 via 10.7.0.1
   local before
   before=$(total net.rx_udp)
   check 'card under a VLAN: a call with a tag is not answered' unanswered 10.0.0.1
-  ip -n far route delete 10.0.0.1
   check "card under a VLAN: nor is one for the VLAN's address" unanswered 10.7.0.1
   same 'card under a VLAN: the node took none of their datagrams' "$(total net.rx_udp)" "$before"
   between 'card under a VLAN: it counts them' "$(total net.drop_vlan)" 2 10000
+  stop_node
+
+  # By default, the relay serves callers behind the machine's other interfaces. The VLAN is one.
+  start_on 'card under a VLAN, with the relay' near
+  check 'card under a VLAN, with the relay: a call with a tag is answered' within 3 answers
+  between 'card under a VLAN, with the relay: its datagrams count as local' "$(total port.local_rx)" 2 10000
+  ip -n far route delete 10.0.0.1
+  check "card under a VLAN, with the relay: a call for the VLAN's address is not" unanswered 10.7.0.1
   check "card under a VLAN: the kernel's traffic on the VLAN works" kernel_answers 10.7.0.1
   local on_card=$node
   sed -i "s|$work/run|$work/second|; s/interface: near/&.7/" "$work/node.yaml"

@@ -10,6 +10,7 @@ source tests/system/lib/checks.sh
 
 inside() { tools/in-env "$1" bash -euo pipefail -c "$2" </dev/null 2>&1; }
 
+unset RPCNET_BUILD # a packager has no build of ours
 umask 077
 mkdir "$work/my tree"
 { git ls-files --cached --others --exclude-standard && tools/ngtcp2 --archive && tools/s2n-bignum --archive && tools/libfyaml --archive; } |
