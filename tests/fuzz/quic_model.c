@@ -133,6 +133,9 @@ bool rn_quic_stream_awaits_credit(struct rn_quic_stream *s) {
 uint64_t rn_quic_stream_credit_left(const struct rn_quic_stream *s) {
   return s->queued < s->conn->q->queue_bytes ? s->conn->q->queue_bytes - s->queued : 0;
 }
+uint64_t rn_quic_stream_credit_end(const struct rn_quic_stream *s) {
+  return rn_quic_stream_acked(s) + s->queued + rn_quic_stream_credit_left(s);
+}
 void rn_quic_stream_watch(struct rn_quic_stream *s) { s->want_writable = true; }
 void rn_quic_stream_set_caller(struct rn_quic_stream *s, uint32_t key) {
   CHECK(s->open && key != 0);
