@@ -42,7 +42,7 @@ NOTES = (
     Note("The whole path beside large calls", ("bench/run --only path_beside",),
          "Worker, application and both clients share one core, and the bounds of an lcore do not limit the other processes. "
          "Four levers were tried: no queues of received datagrams, no bounds at all, "
-         "and 32 KiB or 64 KiB of bulk in flight. None changed the p99 by more than identical programs differ, and 32 KiB cost a tenth of the bulk rate. "
+         "and 32 KiB or 64 KiB of bulk in flight. No lever changed the p99 by more than identical programs differ, and 32 KiB cost a tenth of the bulk rate. "
          "The kernel takes about 40 % of the time of director and worker, mostly to clear and copy pages for sends. "
          "AES-GCM takes a fifth to a quarter, and the queue of heavy work 1 %."),
     Note("The cost of the whole path", ("bench/run --only path whole path",),

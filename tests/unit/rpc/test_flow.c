@@ -171,7 +171,7 @@ static void run_upload(unsigned int i) {
 }
 
 /* A request that sends only a part of its params, and reads nothing. */
-static void half_call(size_t announced, size_t sent) {
+static struct rn_quic_stream *half_call(size_t announced, size_t sent) {
   uint8_t head[1 + RN_WIRE_REQUEST_HEAD_BYTES(7)] = { RN_BLOCK_EMPTY };
   struct rn_quic_stream *s = NULL;
   rn_wire_request_head(head + 1, 1, "convert", 7, announced);
@@ -179,6 +179,7 @@ static void half_call(size_t announced, size_t sent) {
   assert_int_equal(rn_quic_stream_open(world->conn, &s), RN_OK);
   rn_quic_stream_own(s, &rn_quic_stream_unwanted, NULL);
   assert_int_equal(rn_quic_stream_writev(s, parts, 2, false), RN_OK);
+  return s;
 }
 
 /* ---- waiting ---- */
@@ -307,15 +308,26 @@ static void false_lengths_block_nobody(void **state) {
   succeeds(&outcomes[0], LARGE, 500);
 }
 
+/* Sends a byte on each stream every 50 ms, until one is ended: they are slow, but never pause. */
+static void trickle(struct rn_quic_stream *const *streams, int count, int ms) {
+  for (; ms > 0; ms -= 50, run_ms(50)) {
+    for (int i = 0; i < count && worker_stats(0)->slow_callers == 0; i++)
+      assert_int_equal(rn_quic_stream_write(streams[i], bytes, 1, false), RN_OK);
+  }
+}
+
 static void stalls_end_once_others_wait(size_t announced, size_t sent) {
+  struct rn_quic_stream *streams[4];
+  const int unfinished = sent < announced ? 4 : 0;
   for (int i = 0; i < 4; i++)
-    half_call(announced, sent);
-  run_ms(15000);
+    streams[i] = half_call(announced, sent);
+  trickle(streams, unfinished, 15000);
   assert_int_equal(worker_stats(0)->slow_callers, 0);
   convert(&outcomes[0], LARGE);
-  run_ms(4000);
+  trickle(streams, unfinished, 4000);
   assert_int_equal(outcomes[0].done, 0);
-  succeeds(&outcomes[0], LARGE, 8000);
+  trickle(streams, unfinished, 4000);
+  succeeds(&outcomes[0], LARGE, 4000);
   assert_in_range(worker_stats(0)->slow_callers, 1, 4);
 }
 
