@@ -78,6 +78,7 @@ class Scene(contextlib.ExitStack):
         self.directory.mkdir()
         self.services: list[Service] = []
         self.jobs: dict[str, asyncio.Task[None]] = {}
+        self.paused_before = [(node, node.total("queue", "paused")) for node in cluster.workers]
         self.clients = [self.client(cluster.director) for _ in range(CLIENTS)]
         self.callback(lambda: [task.cancel() for task in self.jobs.values()])
 
@@ -131,11 +132,18 @@ class Scene(contextlib.ExitStack):
             if task.done() and not task.cancelled() and task.exception():
                 raise Failed(f"{name}: {task.exception()!r}")
 
+    def waiting(self, wanted: int) -> int:
+        """Jobs wait at the director. Only an upload that has paused, as on a busy machine, may wait at its worker."""
+        count: int = self.cluster.director.total("queue", "waiting")
+        if count < wanted:
+            count += sum(min(node.total("queue", "waiting"), node.total("queue", "paused") - before) for node, before in self.paused_before)
+        return count
+
     async def settles(self, running: list[int], waiting: int) -> None:
-        """Waits for these counts of jobs: those that each service runs, and those in the director's queue."""
+        """Waits for these counts of jobs: those that each service runs, and those that wait."""
         def read() -> tuple[list[int], int]:
             self.check()
-            return [len(service.running()) for service in self.services], self.cluster.director.total("queue", "waiting")
+            return [len(service.running()) for service in self.services], self.waiting(waiting)
 
         await eventually(read, (running, waiting), "running and waiting jobs")
 
