@@ -103,6 +103,19 @@ size_t rn_gw_budget_input_bytes(const struct rn_gw_exchange *x) {
   return is_admitted || x->flow.request.state == RN_GW_TICKET_GRANTED ? x->need : 0;
 }
 
+bool rn_gw_budget_is_wanted(const struct rn_gw_exchange *x) {
+  const struct rn_list *held = &x->loop->uploads.held, *waiting = &x->loop->budget.waiting;
+  for (const struct rn_list *n = held->next; x->admitted_bytes > 0 && n != held; n = n->next)
+    if (RN_LIST_ENTRY(n, struct rn_gw_exchange, held_node)->conn != x->conn)
+      return true;
+  for (const struct rn_list *n = waiting->next; n != waiting; n = n->next) {
+    const struct rn_gw_ticket *t = RN_LIST_ENTRY(n, struct rn_gw_ticket, node);
+    if (t->x->conn != x->conn && is_ready(t))
+      return true;
+  }
+  return false;
+}
+
 void rn_gw_budget_sent(struct rn_gw_exchange *x) {
   x->flow.has_sent = true;
   x->flow.moved_ns = rn_gw_now(x->loop);

@@ -8,7 +8,8 @@
  * seven eighths. So each client makes progress, also if it reads its streams one by one.
  *
  * Back-pressure cannot help if first windows overfill the memory, or if stalled calls block it.
- * Then the connection that holds most loses its largest call. */
+ * Then the connection that holds most loses its largest call. exchange.c ends the calls whose
+ * senders stall while their memory is wanted. */
 #pragma once
 #include <stdbool.h>
 #include <stddef.h>
@@ -55,6 +56,9 @@ bool rn_gw_budget_holds_input(struct rn_gw_exchange *x);
 
 /* x->need if there is memory for all of that message; else 0. */
 size_t rn_gw_budget_input_bytes(const struct rn_gw_exchange *x);
+
+/* Whether a call of another connection waits for the memory that x has for a request message. */
+bool rn_gw_budget_is_wanted(const struct rn_gw_exchange *x);
 
 /* x has given a message to librpcnet, or has dropped it. */
 void rn_gw_budget_sent(struct rn_gw_exchange *x);

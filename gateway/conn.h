@@ -11,6 +11,7 @@
 #define RN_GW_CONN_BYTES (32u << 10)        /* about what an idle connection takes in all */
 #define RN_GW_HEAD_NS    (10 * RN_NS_PER_S) /* for the handshake, and for a request's headers */
 #define RN_GW_WINDOW     (256u << 10)       /* the first one of a request */
+#define RN_GW_MOVE_BYTES (32u << 10)        /* fewer do not end the stall of a sender */
 
 struct rn_gw_exchange;
 
@@ -59,6 +60,7 @@ struct rn_gw_conn {
   uint64_t expiry_ahead_ns;               /* how long before that it drains */
   uint64_t used_ns;                       /* when it opened, or its last call ended */
   uint64_t received;                      /* bytes */
+  uint64_t moved_ns;                      /* when that last passed a multiple of RN_GW_MOVE_BYTES */
   uint64_t inflated_ns;                   /* when its messages so far are paid for: input.c */
   uint64_t admitted_bytes, admitted_turn; /* uploads.h */
   uint64_t reserved_bytes;                /* budget.h */

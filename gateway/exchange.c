@@ -12,6 +12,8 @@
 #define STREAM_BYTES  (4u << 10)  /* about what a stream takes in librpcnet without items */
 #define ITEMS_IN_TURN 256u
 #define SEND_RATE     10000u /* bytes a second that a connection has to bring while we wait */
+#define STALL_NS      (5 * RN_NS_PER_S) /* as at a node */
+#define STALL_LOOK_NS (250 * RN_NS_PER_MS)
 #define LATER_NS      (100 * RN_NS_PER_MS) /* librpcnet reports a deadline first, if it can */
 #define FIRST_NS      (100 * RN_NS_PER_MS) /* see awaits_message */
 #define DAY_MS        86400000u
@@ -187,13 +189,22 @@ static uint64_t sender_due_ns(const struct rn_gw_exchange *x) {
          (x->conn->received - x->awaited_from) * (RN_NS_PER_S / SEND_RATE);
 }
 
+/* From then on, a sender that has memory for a large message loses it to a call that waits. */
+static uint64_t stall_due_ns(const struct rn_gw_exchange *x) {
+  if (x->awaited_ns == 0 ||
+      (x->admitted_bytes == 0 && x->flow.request.state != RN_GW_TICKET_GRANTED))
+    return UINT64_MAX;
+  return rn_wheel_since(&x->loop->wheel, MAX(x->awaited_ns, x->conn->moved_ns)) + STALL_NS;
+}
+
 static uint64_t deadline_due_ns(const struct rn_gw_exchange *x) {
   return x->deadline_ns != UINT64_MAX && x->upstream != NULL ? x->deadline_ns + LATER_NS
                                                              : x->deadline_ns;
 }
 
 static void set_timer(struct rn_gw_exchange *x) {
-  const uint64_t sender_ns = x->resume_ns != 0 ? x->resume_ns : sender_due_ns(x),
+  const uint64_t look_ns = MAX(stall_due_ns(x), rn_gw_now(x->loop) + STALL_LOOK_NS);
+  const uint64_t sender_ns = x->resume_ns != 0 ? x->resume_ns : MIN(sender_due_ns(x), look_ns),
                  deadline_ns = deadline_due_ns(x);
   const uint64_t due_ns = MIN(MIN(sender_ns, deadline_ns), rn_gw_answer_alive_ns(x));
   if (due_ns == UINT64_MAX || x->state == RN_GW_CALLED)
@@ -221,6 +232,12 @@ static void on_timer(struct rn_timer *t) {
     rn_gw_count(x->loop, RN_GW_LIMIT_SEND_RATE);
     rn_gw_failf(x, RN_REASON_GATEWAY_SLOW_REQUEST, 408,
                 ": a message has 10 s, and 1 s for each 10 KB");
+  } else if (now_ns >= stall_due_ns(x) && rn_gw_budget_is_wanted(x)) {
+    rn_gw_count(x->loop, RN_GW_LIMIT_STALLED);
+    rn_gw_failf(x, RN_REASON_GATEWAY_SLOW_REQUEST, 408,
+                ": it has stalled for 5 s, and other calls wait for its memory");
+    rn_gw_uploads_admit(x->loop); /* so that no more calls end than need to */
+    rn_gw_budget_turn(x->loop);
   } else {
     set_timer(x);
   }

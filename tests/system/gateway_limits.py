@@ -12,6 +12,7 @@ import contextlib
 import gzip
 import http.client
 import resource
+import select
 import signal
 import struct
 import sys
@@ -396,6 +397,37 @@ def many_methods(scene):
                 service.process.terminate()
                 service.wait()
         same((gateway.limited("methods"), post(gateway, "/t.T/Answer", order())[0]), (1, 200))
+
+
+@long_case
+def stalled_uploads_give_way(scene):
+    """They keep their memory while nobody wants it, no more of them end than need to, and a slow sender goes on."""
+    with capped(scene, limits=["uploads", "stalled"]) as gateway, contextlib.ExitStack() as stack:
+        slow, *frozen = (stack.enter_context(connect(gateway, "http/1.1")) for _ in range(8))
+        for sock in slow, *frozen:
+            sock.sendall(HEAD.replace(b"json", b"octet-stream") + b"Content-Length: %d\r\n\r\n" % MOST + bytes(MOST // 2))
+        for _ in range(70):
+            slow.sendall(bytes(2000))
+            time.sleep(0.1)
+        same(gateway.limited("stalled") + gateway.limited("uploads"), 0)
+        same(post(gateway, "/echo", bytes(MOST), {"Content-Type": "application/octet-stream"})[2], bytes(MOST))
+        slow.sendall(bytes(MOST // 2 - 70 * 2000))
+        same((slow.recv(12), gateway.limited("stalled")), (b"HTTP/1.1 200", 1))
+        (ended,), _, _ = select.select(frozen, [], [], PATIENCE_S)
+        same(ended.recv(12), b"HTTP/1.1 408")
+
+
+@long_case
+def stalled_items_give_way(scene):
+    """Open streams stop within a large message."""
+    with capped(scene, limits=["held", "stalled"]) as gateway, contextlib.ExitStack() as stack:
+        head = b"POST /echo_stream HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/connect+proto\r\nContent-Length: %d\r\n\r\n" % (2 * MOST)
+        for _ in range(16):
+            sock = stack.enter_context(connect(gateway, "http/1.1"))
+            sock.sendall(head + envelope(b"first") + envelope(bytes(500_000), length=MOST))
+        until(lambda: gateway.limited("held"), PATIENCE_S, "the memory is taken")
+        with channel(gateway) as ch:
+            same(list(ch.stream_stream("/echo_stream")(iter([b"first", bytes(MOST - 100)]), timeout=timely(15))), [b"first", bytes(MOST - 100)])
 
 
 @long_case
