@@ -273,6 +273,7 @@ LONG_PROGRAMS = [
     "tests/system/port_test_faults.py --long",
     "tests/system/apps.sh 1000",
     "tests/system/large_calls.py --long",
+    "tests/system/frozen_callers.py",
     "tests/system/line_rate.py --long",
     "tests/system/many_lcores.py --long",
     "tests/guest/two_cards.sh",

@@ -1,0 +1,94 @@
+#!/usr/bin/env python3
+"""usage: tests/system/frozen_callers.py [CASE...]
+
+Clients freeze in the middle of large requests to a service with two slots, whose handler takes 0.1 s. The director and the
+worker have 16 lcores and the default limits. Other calls must pass, and the frozen ones must succeed when their clients go on.
+A node ends a call that holds others up for 5 s, so a case fails if the frozen calls do not give way.
+
+example: tests/system/frozen_callers.py 'over_quic*'
+"""
+import contextlib
+import http.client
+import importlib
+import signal
+import sys
+import time
+import zlib
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from cases import case, each, fixture, main, note
+from fleet import Fleet
+from large_calls import DATA, UPLOADERS
+from nodes import PATIENCE_S, check
+from python_site import use_package
+
+METHOD, HTTP_BYTES, HTTP_CLIENTS = "Slow.checksum", 4_000_000, 48
+SERVICE = f"""
+import asyncio, zlib, rpcnet
+service = rpcnet.Service()
+
+@service.method("{METHOD}", concurrency=2)
+async def checksum(params):
+    await asyncio.sleep(0.1)
+    return str(zlib.crc32(params))
+
+service.run()
+"""
+
+
+@fixture(scope="module")
+def fleet(shared_world):
+    use_package(shared_world.work)
+    with Fleet(shared_world, limits=None, lcores={"count": 16}) as fleet:
+        fleet.add_director()
+        fleet.add_worker(sys.executable, "-c", SERVICE)
+        gateway = fleet.add_gateway()
+        fleet.start(METHOD)
+        gateway.place.move_in()
+        yield fleet
+
+
+def checksum(data):
+    return str(zlib.crc32(data)).encode()
+
+
+def others_pass(call, large):
+    for data in b"small", large, b"small", large:
+        began = time.monotonic()
+        check(call(data) == checksum(data), "a wrong checksum")
+        note(f"{len(data)} bytes took {time.monotonic() - began:.2f} s")
+
+
+@case
+@each("way", ["direct", "forwarded"])
+def over_quic(fleet, way):
+    address = (fleet.workers[0] if way == "direct" else fleet.director).addr
+    uploaders = fleet.program(way, fleet.gateways[0].place, sys.executable, "-c", UPLOADERS, address, METHOD)
+    uploaders.awaits("uploaded", 2)
+    uploaders.process.send_signal(signal.SIGSTOP)
+    with importlib.import_module("rpcnet").Client(address, timeout=5 * PATIENCE_S) as client:
+        others_pass(lambda data: client.call(METHOD, data), DATA)
+    uploaders.process.send_signal(signal.SIGCONT)
+    check(uploaders.process.wait(5 * PATIENCE_S) == 0, uploaders.log()[-2000:])
+
+
+@case
+def over_http(fleet):
+    data, half = DATA[:HTTP_BYTES], HTTP_BYTES // 2
+    with contextlib.ExitStack() as stack:
+        def begin(length, first):
+            client = stack.enter_context(contextlib.closing(http.client.HTTPConnection(fleet.gateways[0].addr, timeout=PATIENCE_S)))
+            client.request("POST", "/" + METHOD.replace(".", "/"), first, {"Content-Type": "application/octet-stream", "Content-Length": str(length)})
+            return client
+
+        frozen = [begin(HTTP_BYTES, data[:half]) for _ in range(HTTP_CLIENTS)]
+        others_pass(lambda body: begin(len(body), body).getresponse().read(), data)
+        for client in frozen:
+            client.send(data[half:])
+        answers = {client.getresponse().read() for client in frozen}
+        check(answers == {checksum(data)}, answers)
+
+
+if __name__ == "__main__":
+    sys.exit(main(__doc__))
