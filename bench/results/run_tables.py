@@ -126,7 +126,7 @@ def link_tables(run: Run) -> list[Table]:
         table(run, "links", "Streams on long and lossy links", "One stream moves items of 16 KiB over an emulated link: down from an application, or up to it. "
               "The long link has a round trip of 100 ms and 200 Mbit/s. The others have 20 ms and 50 Mbit/s, and lose or reorder frames in both directions. A forwarded stream has its director beside the client. "
               "gRPC runs over the kernel's TCP. Both use CUBIC, unless the column says BBR. Goodput is the payload's share of the link's rate, after the first 25 round trips. "
-              "Each server has a link of its own, and several run at the same time.", "link",
+              "Each server has a link of its own, and those on the slower links run at the same time.", "link",
               (LINK_SHARE, Quantity("dropped_pct", "frames that the link's queue drops", percent, compared=False)),
               {**ours, "forwarded": "rpcnet, forwarded", "beside": "rpcnet, beside 500 small calls a second"}, {"grpc": "gRPC", "grpc, bbr": "gRPC with BBR"}, streams),
         table(run, "links", "Small calls on a lossy link", "The link has a round trip of 20 ms and 50 Mbit/s, and an application answers. Lone calls come from 16 connections "

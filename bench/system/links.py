@@ -3,8 +3,8 @@ explains what a part is.
 
     client and director --- emulated link --- worker with an application, or gRPC's server
 
-The links limit the rates, and not the processors. So each server has a link of its own, and they run side by side:
-four at a time on the fast link, and all on the slower ones."""
+The links must limit the rates, and not the processors. Each server has a link of its own. They take turns on the fast
+link, and run side by side on the slower ones. A round fails if the emulator cannot keep up."""
 import os
 import subprocess
 import sys
@@ -29,6 +29,7 @@ ITEM_BYTES = 16384  # as in bench/echo_app.c
 AHEAD_S = 0.4  # of the link's rate, in items without an answer: twice what the long link and its queue hold
 LONG, LOSSY, REORDERING = Shape(100, 200), Shape(20, 50, loss_pct=2), Shape(20, 50, reorder_pct=1)
 WARM_ROUND_TRIPS = 25  # for the congestion window and the windows of flow control to grow
+LATE_MOST = 0.2  # of the round trip: the mean delay that the emulator may add to a frame
 Way = Callable[[], Round]
 
 
@@ -48,7 +49,10 @@ class Site:
         link = {key: after[key] - before[key] for key in after}
         if link["missed"] or not result["calls"]:
             sys.exit(f"{result['calls']} calls or items were answered, {result['errors']} failed, and the emulator missed {link['missed']} frames")
-        return result, {"errors": result["errors"], "dropped_pct": 100 * link["dropped"] / link["frames"], "emulator_late_us": link["behind_ns"] / link["sent"] / 1e3}
+        late_ms = link["behind_ns"] / link["sent"] / 1e6
+        if late_ms > LATE_MOST * shape.rtt_ms:
+            sys.exit(f"the machine is too busy for this link: the emulator sent its frames {late_ms:.0f} ms late")
+        return result, {"errors": result["errors"], "dropped_pct": 100 * link["dropped"] / link["frames"], "emulator_late_us": 1e3 * late_ms}
 
     def goodput(self, command: list[str], shape: Shape, seconds: float) -> Round:
         result, figures = self.run(command, shape, seconds)
@@ -120,13 +124,13 @@ class Grpc(Site):
         return self.latency(grpc_client(None, self.certs, f"{self.server.ip4}:8080", load, seconds), shape, seconds)
 
 
-def side_by_side(ways: dict[str, Way], most: int = 8) -> dict[str, Way]:
-    """The same ways, but the first that is called in a round runs them all, `most` at the same time."""
+def side_by_side(ways: dict[str, Way]) -> dict[str, Way]:
+    """The same ways, but the first that is called in a round runs them all at the same time."""
     done: dict[str, Future[Round]] = {}
 
     def one(who: str) -> Round:
         if who not in done:
-            with ThreadPoolExecutor(most) as pool:
+            with ThreadPoolExecutor(len(ways)) as pool:
                 done.update({name: pool.submit(way) for name, way in ways.items()})
         return done.pop(who).result()
 
@@ -154,7 +158,7 @@ def links(b: Bench) -> Part:
         seconds = 6 * b.seconds
         called = shaped(LONG, "forwarded", "beside", *b.if_named("bbr"))
         for way, up in b.some((("down", False), ("up", True)), (("down", False),)):
-            yield f"100 ms, {way}", side_by_side({who: partial(site.stream, up, LONG, seconds) for who, site in called.items()}, 4)
+            yield f"100 ms, {way}", {who: partial(site.stream, up, LONG, seconds) for who, site in called.items()}
         for case, shape in b.some((("1 % reordering, down", REORDERING), ("2 % loss, down", LOSSY)), ()):
             yield case, side_by_side({who: partial(site.stream, False, shape, 4 * b.seconds) for who, site in shaped(shape, "bbr", "grpc, bbr").items()})
         called = shaped(LOSSY, "bbr")
