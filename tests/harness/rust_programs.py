@@ -5,6 +5,7 @@ import fcntl
 import hashlib
 import json
 import shutil
+from functools import partial
 from pathlib import Path
 
 from entry import ROOT
@@ -15,9 +16,10 @@ KEPT = ROOT / "build/rust-programs"
 OPTIONS = ["--edition=2021", "-Cstrip=debuginfo", "-Dwarnings"]
 
 
-def libraries(*names):
-    """The options of rustc for these crates. Some are also built for the compiler's own use, without optimisation."""
-    target = ROOT / "build/interop-target"
+def libraries(*names, optimised=False):
+    """The options of rustc for these crates. Some are also built for the compiler's own use, without optimisation.
+    optimised: those of `tests/interop/run --optimised`, which the benchmarks build for their peer."""
+    target = ROOT / ("build/interop-optimised" if optimised else "build/interop-target")
     made = [m for m in map(json.loads, (target / "artifacts.json").read_text(encoding="utf-8").splitlines()) if m["reason"] == "compiler-artifact"]
     files = {m["target"]["name"]: m["filenames"][0] for m in sorted(made, key=lambda m: m["profile"]["opt_level"]) if m["target"]["name"] in names}
     return [f"-Ldependency={target}/release/deps", *(f"--extern={name}={files[name]}" for name in names)]
@@ -43,10 +45,11 @@ def kept(name, command, inputs, prepare=lambda _: None):
 
 def linking(name="rpcnet_app", options=()):
     """The options of rustc for a program that knows the crate rpcnet-app by this name."""
+    crates = partial(libraries, optimised="-O" in options)
     crate = kept(f"librpcnet_app{''.join(options)}.rlib", ["rustc", *OPTIONS, *options, "--crate-type=rlib", "--crate-name=rpcnet_app", ROOT / "sdk/rust/src/lib.rs",
-                                                           *libraries("bincode", "futures_core", "libc", "serde", "tokio")], sorted(ROOT.glob("sdk/rust/src/*.rs")))
+                                                           *crates("bincode", "futures_core", "libc", "serde", "tokio")], sorted(ROOT.glob("sdk/rust/src/*.rs")))
     directory = Path(BUILD, "sdk/app").resolve()
-    return [*options, f"--extern={name}={crate}", *libraries("async_trait", "bincode", "futures", "serde", "tokio"),
+    return [*options, f"--extern={name}={crate}", *crates("async_trait", "bincode", "futures", "serde", "tokio"),
             f"-Clink-arg={directory}/librpcnet-app.so", f"-Clink-arg=-Wl,-rpath,{directory}"]
 
 
