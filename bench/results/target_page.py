@@ -31,6 +31,9 @@ NOTES = (
          "The client of gRPC C++ takes more time for a call than the servers, so its calls arrive a few at a time. Each such group wakes gateway, node and service in turn, "
          "which costs about as much as a lone call. The kernel then takes the largest share of the servers' time. "
          "While the servers keep their core busy, a cheaper wake only makes the groups smaller. So the lever is to wait for larger groups, which `--tick` does. It delays calls, so it is off by default."),
+    Note("Direct calls of 32 B", ("bench/run --only payloads direct echo, 32 B",),
+         "The rounds of each build differ by a factor of two, which is far more than the builds do. "
+         "The kernel takes a third of the node's time, `steady_read` 14 % and `rn_call_reply` 7 %. No further lever is known, and none was tried for this load."),
     Note("Direct calls of 1 KB", ("bench/run --only payloads direct echo, 1 KB",),
          "The node waits for its client during much of this load, and its polling counts as CPU time. So the rounds differ far more than the two builds do. "
          "The kernel and the entry to system calls take over half of the node's time, and no function of ours more than 5 %. "
@@ -45,10 +48,11 @@ NOTES = (
          "and 32 KiB or 64 KiB of bulk in flight. No lever changed the p99 by more than identical programs differ, and 32 KiB cost a tenth of the bulk rate. "
          "The kernel takes about 40 % of the time of director and worker, mostly to clear and copy pages for sends. "
          "AES-GCM takes a fifth to a quarter, and the queue of heavy work 1 %."),
-    Note("The cost of the whole path", ("bench/run --only path whole path",),
+    Note("The cost of the whole path", ("bench/run --only path whole path", "bench/run --only bypassed"),
          "Under callgrind, director and worker each take 3.5 % more instructions for a small call than the earlier build. "
          "These are spread over the marks of methods, the call's context and the balancer's record of each method, and no function stands out in the profile. "
-         "Switching off the bounds on heavy work gained nothing. Two starts of the same program differ by as much as the two builds do."),
+         "Switching off the bounds on heavy work gained nothing. Two starts of the same program differ by as much as the two builds do. "
+         "With 1 KB and the kernel bypassed, AES-GCM takes a fifth of the director's time. On the workers' shared core, the kernel takes 31 % and libc 12 %."),
     Note("Handshakes", ("bench/run --only handshakes",),
          "No lever is known. OpenSSL takes the largest share of the lcore's time. Leaving out session tickets saves nothing."),
     Note("Client library", ("bench/run --only client librpcnet, 64",), "Much of the client's time is spent in the kernel."),
@@ -59,6 +63,9 @@ NOTES = (
     Note("Datagrams through the kernel", ("bench/ports af_packet,", "bench/ports af_xdp,"),
          "These are targets of the port alone, which parses each datagram and writes its headers and checksums, where testpmd swaps addresses in place. "
          "With `af_packet`, our port takes less busy time for a datagram than testpmd. No profile was taken, and no lever was tried."),
+    Note("Bounds in absolute time", ("bench/ports vhost_user, 64 calls", "bench/ports vhost_user, 1 call", "bench/run --only client added by the blocking",
+                                     "bench/run --only serialization bincode, decode: time, against the guide"),
+         "These bounds are fixed times and rates, so they depend on the machine. Faster ones have met them. No profile was taken, and no lever was tried."),
     Note("A call's context", ("bench/guard/run",), "Most of the further instructions decrypt the longer request, and read the context."),
 )
 Miss = tuple[str, str, str, str]  # command, what, measured, target

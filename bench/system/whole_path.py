@@ -182,7 +182,7 @@ def bypassed(b: Bench) -> Part:
                 if not b.named and loads[case].payload < 1000:
                     ways.pop("jumbo", None)
                 yield case, ways | {who: b.often(ways[who], 3) for who in b.builds()}
-                if case in ("1x16, 100 KB", "1000x1, 32 B"):
+                if case in ("1x16, 1 KB", "1x16, 100 KB", "1000x1, 32 B"):
                     paths["node"].profile(b, f"bypassed, {case}", loads[case])
 
 
