@@ -5,6 +5,7 @@
 #include "quic/crypto/aead.h"
 #include "quic/quic_priv.h"
 #include "quic/quirks/runs.h"
+#include "util/refuse.h"
 
 #include "endpoint_world.h"
 #include "ngtcp2_conn.h"
@@ -229,6 +230,8 @@ static ngtcp2_conn *send_runs(struct world *w) {
 }
 
 static void split_that_finds_no_memory_loses_no_packet(void **state) {
+  if (!RN_REFUSALS_BUILT)
+    skip();
   struct world *w = *state;
   ngtcp2_conn *ng = send_runs(w);
   unsigned int failures = 0;
