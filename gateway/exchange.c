@@ -203,7 +203,9 @@ static uint64_t deadline_due_ns(const struct rn_gw_exchange *x) {
 }
 
 static void set_timer(struct rn_gw_exchange *x) {
-  const uint64_t look_ns = MAX(stall_due_ns(x), rn_gw_now(x->loop) + STALL_LOOK_NS);
+  /* Each input sets the timer again, so the looks at a stall keep to fixed times. */
+  const uint64_t look_ns =
+      MAX(stall_due_ns(x), (rn_gw_now(x->loop) / STALL_LOOK_NS + 1) * STALL_LOOK_NS);
   const uint64_t sender_ns = x->resume_ns != 0 ? x->resume_ns : MIN(sender_due_ns(x), look_ns),
                  deadline_ns = deadline_due_ns(x);
   const uint64_t due_ns = MIN(MIN(sender_ns, deadline_ns), rn_gw_answer_alive_ns(x));

@@ -418,6 +418,21 @@ def stalled_uploads_give_way(scene):
 
 
 @long_case
+def dripping_uploads_give_way(scene):
+    """A byte now and then does not put off the look at a stall."""
+    with capped(scene, limits=["uploads", "stalled"]) as gateway, contextlib.ExitStack() as stack:
+        socks = [stack.enter_context(connect(gateway, "http/1.1")) for _ in range(9)]
+        for sock in socks:
+            sock.sendall(HEAD.replace(b"json", b"octet-stream") + b"Content-Length: %d\r\n\r\n" % MOST + bytes(200_000))
+        for _ in range(160):
+            for sock in socks:
+                with contextlib.suppress(ConnectionError):
+                    sock.sendall(b"a")
+            time.sleep(0.05)
+        same(gateway.limited("stalled"), 1)
+
+
+@long_case
 def stalled_items_give_way(scene):
     """Open streams stop within a large message."""
     with capped(scene, limits=["held", "stalled"]) as gateway, contextlib.ExitStack() as stack:
