@@ -274,6 +274,8 @@ static void on_request(struct rn_call *rpc, const uint8_t *params, size_t len) {
     apps_queue_refuse(a, c, RN_REASON_APP_QUEUE_MEMORY);
   else if (c->entry.state == RN_ENTRY_NEW) /* it has given its slot back: apps_slow.c */
     apps_queue_again(a, c);
+  else
+    apps_queue_note_whole(a, c);
 }
 
 static void on_open(struct rn_call *rpc) { on_request(rpc, NULL, 0); }

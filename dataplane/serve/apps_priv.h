@@ -337,6 +337,8 @@ uint32_t apps_queue_give_ready(struct apps *a, struct attached *app);
 void apps_queue_withhold(struct apps *a, struct app_call *c);
 /* Gives back the withheld places of a count. Those of groups come back by a timer. */
 void apps_queue_release(struct apps *a, uint32_t count);
+/* c waits, and all of its request has come. */
+void apps_queue_note_whole(struct apps *a, struct app_call *c);
 /* Carries out any verdict but RN_PLACED. c is gone unless it waits. */
 void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict verdict);
 /* c, which no attachment has, loses its place and needs another. It may be gone then. */

@@ -178,6 +178,11 @@ bool apps_can_go_elsewhere(const struct app_call *c) {
          (rn_call_traits(c->rpc) & RN_TRAIT_LAST_RESORT) == 0;
 }
 
+void apps_queue_note_whole(struct apps *a, struct app_call *c) {
+  if (c->params_bytes > RN_QUIC_FIRST_WINDOW)
+    rn_list_push_back(&a->whole, &c->node);
+}
+
 void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict verdict) {
   RN_BITSET_EACH (i, &c->method->wait.threads)
     a->apps[i].full += rn_bitset_has(&a->admission.open, i);
@@ -195,8 +200,8 @@ void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict ver
       rn_call_has_run(c->rpc);
     if (!c->has_request)
       apps_slow_watch(a);
-    else if (c->params_bytes > RN_QUIC_FIRST_WINDOW)
-      rn_list_push_back(&a->whole, &c->node);
+    else
+      apps_queue_note_whole(a, c);
     rn_call_wait(c->rpc);
   }
 }
@@ -217,6 +222,8 @@ void apps_queue_again(struct apps *a, struct app_call *c) {
     apps_queue_refuse(a, c, RN_REASON_APP_GONE);
     return;
   }
+  if (!c->has_request) /* the time of its upload does not count */
+    c->entry.w.deadline_ns = rn_call_limit_ns(c->rpc);
   const enum rn_verdict verdict = rn_admission_call(&a->admission, &c->entry);
   if (verdict == RN_PLACED)
     go_on(a, c);

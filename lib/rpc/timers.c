@@ -55,10 +55,18 @@ static uint64_t since_ns(const struct rn_call *c) {
   return c->turn != TURN_AT_ONCE ? c->wait.first_ns : server_now(c->v);
 }
 
+/* The same for its timeout. Until the request is whole, only the time in a queue counts. */
+static uint64_t timed_since_ns(const struct rn_call *c) {
+  if (c->state != CALL_READING || c->turn == TURN_AT_ONCE)
+    return since_ns(c);
+  return (call_waits(c) ? c->wait.last_ns : server_now(c->v)) - c->wait.sum_ns;
+}
+
 uint64_t rn_call_limit_ns(const struct rn_call *c) {
   if (c->h->kind != RN_HANDLER_UNARY || c->h->keeps_time)
     return c->deadline_ns;
-  const uint64_t timeout_ns = answer_timeout(c, own_timeout(c)), end_ns = since_ns(c) + timeout_ns;
+  const uint64_t timeout_ns = answer_timeout(c, own_timeout(c));
+  const uint64_t end_ns = timed_since_ns(c) + timeout_ns;
   return timeout_ns == 0 || c->deadline_ns - 1 < end_ns ? c->deadline_ns : end_ns;
 }
 

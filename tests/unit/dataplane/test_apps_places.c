@@ -300,6 +300,54 @@ TEST_WITH(a_drain_finishes_a_request_that_has_paused, begin_with_one_place, stop
   assert_int_equal(rn_rpc_server_stats(w->rpc_server)->errors, 0);
 }
 
+/* Sends a request for twice the server's timeout, and then restarts the application. */
+static struct rn_quic_stream *outlast_the_application(bool waits_first) {
+  enum { PIECE = 2000, PIECES = 100 };
+  static uint8_t request[1 + RN_WIRE_REQUEST_HEAD_BYTES(8) + PIECE * PIECES] = { RN_BLOCK_EMPTY };
+  const struct rn_rpc_server_config cfg = { .max_request_bytes = 1u << 20,
+                                            .max_item_bytes = 4096,
+                                            .request_timeout_ns = 1000 * MS };
+  struct rn_quic_stream *s = NULL;
+  assert_int_equal(rn_rpc_server_configure(w->rpc_server, &cfg), RN_OK);
+  if (waits_first)
+    job(other, "app.echo", 5);
+  rn_wire_request_head(request + 1, 1, "app.echo", 8, (size_t)PIECE * PIECES);
+  assert_int_equal(rn_quic_stream_open(dispatcher, &s), RN_OK);
+  rn_quic_stream_own(s, &rn_quic_stream_ignored, NULL);
+  for (size_t i = 0; i <= PIECES; i++) {
+    const size_t len = i < PIECES ? PIECE : sizeof(request) - 1 - i * PIECE;
+    assert_int_equal(rn_quic_stream_write(s, request + i * PIECE, len, false), RN_OK);
+    turns(20);
+    if (waits_first && i == 0)
+      finish();
+  }
+  const struct app_call *c = RN_LIST_ENTRY(module->apps[0].coming.next, struct app_call, node);
+  close_app(0);
+  turns(20);
+  assert_int_equal(stats().waiting, 1);
+  assert_true(c->entry.w.deadline_ns > apps_now(module)); /* or a queue that moves would shed it */
+  return s;
+}
+
+static void serve_after_restart(struct rn_quic_stream *s) {
+  assert_int_equal(rn_quic_stream_write(s, "", 1, false), RN_OK);
+  turns(20);
+  assert_false(rn_list_empty(&module->whole)); /* so that a request without memory gives way */
+  app = attach_app(0);
+  app->holds = true;
+  turns(20);
+  finish();
+  assert_int_equal(rn_rpc_server_stats(w->rpc_server)->errors, 0);
+}
+
+TEST_WITH(the_time_of_an_upload_does_not_count_when_it_queues, begin_with_one_place, stop) {
+  serve_after_restart(outlast_the_application(false));
+}
+
+TEST_WITH(the_time_of_an_upload_does_not_count_when_it_queues_again, begin_with_one_place, stop) {
+  serve_after_restart(outlast_the_application(true));
+}
+
 TEST_WITH(a_cancelled_job_keeps_its_place_until_its_handler_ends, begin_with_one_place, stop) {
   rn_rpc_client_cancel(job(other, "app.echo", 5)->call);
   app->is_deaf = true;
