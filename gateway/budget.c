@@ -264,13 +264,17 @@ static void on_look(struct rn_timer *t) {
   l->budget.has_news = true;
 }
 
-void rn_gw_budget_turn(struct rn_gw_loop *l) {
+void rn_gw_budget_grant(struct rn_gw_loop *l) {
   struct rn_gw_budget *b = &l->budget;
-  for (bool ends = true; ends && l->memory->used > b->total_bytes;)
-    ends = end_largest(l, 0);
   if (b->has_news && grant_all(l) != UINT64_MAX && !rn_timer_is_set(&b->timer))
     rn_wheel_set(&l->wheel, &b->timer, rn_gw_now(l) + LOOK_NS);
   b->has_news = false;
+}
+
+void rn_gw_budget_turn(struct rn_gw_loop *l) {
+  for (bool ends = true; ends && l->memory->used > l->budget.total_bytes;)
+    ends = end_largest(l, 0);
+  rn_gw_budget_grant(l);
 }
 
 void rn_gw_budget_init(struct rn_gw_budget *b, uint64_t total_bytes) {

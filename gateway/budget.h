@@ -35,6 +35,9 @@ struct rn_gw_budget {
 /* Nothing to release. */
 void rn_gw_budget_init(struct rn_gw_budget *b, uint64_t total_bytes);
 
+/* Grants the tickets for which there is memory now. */
+void rn_gw_budget_grant(struct rn_gw_loop *l);
+
 /* Grants tickets, and ends calls if it must. The loop calls it once in each turn. */
 void rn_gw_budget_turn(struct rn_gw_loop *l);
 

@@ -203,9 +203,8 @@ static uint64_t deadline_due_ns(const struct rn_gw_exchange *x) {
 }
 
 static void set_timer(struct rn_gw_exchange *x) {
-  /* Each input sets the timer again, so the looks at a stall keep to fixed times. */
-  const uint64_t look_ns =
-      MAX(stall_due_ns(x), (rn_gw_now(x->loop) / STALL_LOOK_NS + 1) * STALL_LOOK_NS);
+  /* Each input sets the timer again, and must not put off the look at a stall. */
+  const uint64_t look_ns = MAX(stall_due_ns(x), x->looked_ns + STALL_LOOK_NS);
   const uint64_t sender_ns = x->resume_ns != 0 ? x->resume_ns : MIN(sender_due_ns(x), look_ns),
                  deadline_ns = deadline_due_ns(x);
   const uint64_t due_ns = MIN(MIN(sender_ns, deadline_ns), rn_gw_answer_alive_ns(x));
@@ -218,6 +217,7 @@ static void set_timer(struct rn_gw_exchange *x) {
 static void on_timer(struct rn_timer *t) {
   struct rn_gw_exchange *x = RN_LIST_ENTRY(t, struct rn_gw_exchange, timer);
   const uint64_t now_ns = rn_gw_now(x->loop);
+  x->looked_ns = now_ns;
   if (x->state == RN_GW_OVER && now_ns < x->read_ns + x->loop->options->read_ns) {
     rn_wheel_set(&x->loop->wheel, t, x->read_ns + x->loop->options->read_ns);
   } else if (x->state == RN_GW_OVER) {
@@ -239,7 +239,7 @@ static void on_timer(struct rn_timer *t) {
     rn_gw_failf(x, RN_REASON_GATEWAY_SLOW_REQUEST, 408,
                 ": it has stalled for 5 s, and other calls wait for its memory");
     rn_gw_uploads_admit(x->loop); /* so that no more calls end than need to */
-    rn_gw_budget_turn(x->loop);
+    rn_gw_budget_grant(x->loop);
   } else {
     set_timer(x);
   }

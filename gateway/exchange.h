@@ -76,6 +76,7 @@ struct rn_gw_exchange {
   size_t owed;        /* bytes for which the client has got no credit */
   size_t need; /* the length of the message that is coming, with its envelope; 0: not known */
   uint64_t awaited_ns, awaited_from;   /* when that began, and conn->received then; 0: none is */
+  uint64_t looked_ns;                  /* when the timer last fired */
   size_t wanted_bytes, admitted_bytes; /* uploads.h */
   struct rn_gw_flow flow;
 
