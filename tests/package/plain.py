@@ -22,7 +22,8 @@ USER = f"{os.getuid() or 4321}:{os.getgid() or 4321}"
 
 def passes():
     """meson test passes for a user without root"""
-    image = run("bash", "-euc", 'source tools/lib/env.sh; tag=$(rn_env_image build); rn_make_env build "$tag" >&2; echo "$tag"').split()[-1]
+    # Under its usual name, tools/in-env would choose this image for builds that were set up with the programs of a larger one.
+    image = run("bash", "-euc", 'source tools/lib/env.sh; tag=$(rn_env_image build)-plain; rn_make_env build "$tag" >&2; echo "$tag"').split()[-1]
     run("bash", "-euc", 'tools/ngtcp2; tools/s2n-bignum; tools/libfyaml; rm -rf "$0"; mkdir -p "$0"; git ls-files -z --cached --others --exclude-standard | xargs -0 cp -P --parents -t "$0"; '
         'cp -a subprojects "$0"; chown -R "$1" "$0"', OUT, USER)
     run("docker", "run", "--rm", "--init", "--network=none", f"--user={USER}", f"--volume={OUT}:/tree", "--workdir=/tree", image,
