@@ -302,8 +302,8 @@ TEST_WITH(a_drain_finishes_a_request_that_has_paused, begin_with_one_place, stop
 
 /* Sends a request for twice the server's timeout, and then restarts the application. */
 static struct rn_quic_stream *outlast_the_application(bool waits_first) {
-  enum { PIECE = 2000, PIECES = 100 };
-  static uint8_t request[1 + RN_WIRE_REQUEST_HEAD_BYTES(8) + PIECE * PIECES] = { RN_BLOCK_EMPTY };
+  enum { PIECE = 2000, PIECES = 100, PARAMS = PIECE * PIECES };
+  static uint8_t request[1 + RN_WIRE_REQUEST_HEAD_BYTES(8) + PARAMS] = { RN_BLOCK_EMPTY };
   const struct rn_rpc_server_config cfg = { .max_request_bytes = 1u << 20,
                                             .max_item_bytes = 4096,
                                             .request_timeout_ns = 1000 * MS };
@@ -311,7 +311,7 @@ static struct rn_quic_stream *outlast_the_application(bool waits_first) {
   assert_int_equal(rn_rpc_server_configure(w->rpc_server, &cfg), RN_OK);
   if (waits_first)
     job(other, "app.echo", 5);
-  rn_wire_request_head(request + 1, 1, "app.echo", 8, (size_t)PIECE * PIECES);
+  rn_wire_request_head(request + 1, 1, "app.echo", 8, PARAMS);
   assert_int_equal(rn_quic_stream_open(dispatcher, &s), RN_OK);
   rn_quic_stream_own(s, &rn_quic_stream_ignored, NULL);
   for (size_t i = 0; i <= PIECES; i++) {
