@@ -29,6 +29,7 @@ from entry import enter  # noqa: E402
 
 enter()
 import grpc  # noqa: E402
+import h2.events  # noqa: E402
 from cases import case, main  # noqa: E402
 from http_cases import *  # noqa: E402, F403
 from nodes import BUILD, LONG, PATIENCE_S, check, run, until  # noqa: E402
@@ -517,6 +518,9 @@ def no_tick_begins_while_clients_are_unread(scene):
     """A thread reads at most 256 connections in a turn."""
     with scene.own("--tick", "2ms", "--threads", "1") as gateway, contextlib.ExitStack() as stack:
         clients = [stack.enter_context(Frames(gateway)) for _ in range(600)]
+        # Stopped just before it reads a client's last frame, the gateway would find that client's call alone.
+        clients[-1].h2.ping(bytes(8))
+        clients[-1].awaits(h2.events.PingAckReceived)
         gateway.process.send_signal(signal.SIGSTOP)  # so that all calls arrive at once
         os.waitpid(gateway.process.pid, os.WUNTRACED)
         for client in clients:
