@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,6 +56,8 @@ static const struct rn_sys_call base[] = {
 
 #define DROP_SIGNAL SIGRTMAX /* DPDK's net_tap takes the first free real-time signal */
 #define WAIT_MS     1000
+#define RETRIES     3
+#define PAUSE_US    100000 /* for a thread that is ending */
 
 static _Atomic unsigned int dropped;
 
@@ -96,15 +99,26 @@ static int look(pid_t tid) {
   return caps == 0 ? 0 : -1;
 }
 
+/* False also if a thread has begun or ended meanwhile. */
+static bool others_drop_caps(void) {
+  atomic_store(&dropped, 0);
+  int others = each_other_thread(sandbox_tell);
+  for (int ms = 0; ms < WAIT_MS && others > 0 && atomic_load(&dropped) < (unsigned int)others; ms++)
+    usleep(1000);
+  return others >= 0 && each_other_thread(look) == others;
+}
+
 static int drop_all_caps(void) {
   const struct sigaction sa = { .sa_handler = on_drop, .sa_flags = SA_RESTART };
   if (sigaction(DROP_SIGNAL, &sa, NULL) != 0 || rn_sys_drop_caps() != RN_OK)
     return RN_ERR_SYS;
-  int others = each_other_thread(sandbox_tell);
-  for (int ms = 0; ms < WAIT_MS && others > 0 && atomic_load(&dropped) < (unsigned int)others; ms++)
-    usleep(1000);
+  bool is_done = others_drop_caps();
+  for (int retry = 0; retry < RETRIES && !is_done; retry++) {
+    usleep(PAUSE_US);
+    is_done = others_drop_caps();
+  }
   signal(DROP_SIGNAL, SIG_IGN);
-  return others >= 0 && each_other_thread(look) == others ? RN_OK : RN_ERR_SYS;
+  return is_done ? RN_OK : RN_ERR_SYS;
 }
 
 static int filter(const struct rn_sys_calls *more, size_t more_count) {
