@@ -99,6 +99,14 @@ class Scene:
                 self.caller.run(f"{BUILD}/tools/rpcnet-call", self.node.addr, "echo", "x")
             return line.result()
 
+    def forwarded_call(self) -> object:
+        """The log also has the calls that the director answers itself, which name no worker."""
+        for _ in range(20):
+            call = self.logged_call()
+            if isinstance(call, dict) and call["method"] == "echo":
+                break
+        return call
+
     def json(self):
         def ctl(words):
             config = ["--config", f"{self.node.directory}/node.yaml"] if words == "port check" else []
@@ -111,7 +119,7 @@ class Scene:
         sources["rpcnet-bench latency"] = bench("latency --duration 0.2")
         sources["rpcnet-bench handshake"] = bench("handshake --duration 0.2")
         sources["GET /status.json"] = [json.loads(self.get("/status.json")[1])]
-        sources["rpcnetctl calls"] = [self.logged_call()]
+        sources["rpcnetctl calls"] = [self.forwarded_call()]
         for words in "config --diff", "reload --dry-run":  # first: a node reads its file for one client at a time
             sources[f"rpcnetctl {words}"] = list(ctl(words))
         sources["rpcnetctl doctor"] = ({"checks": {one["name"]: 0 for one in [*answer["findings"], *answer["others"]]}}
