@@ -52,8 +52,8 @@ static int attach_rings(struct rn_node *n) {
     l->ready = false;
     l->settings = l->settings_ready = l->settings_got = 0;
     l->stats = (struct rn_lcore_stats){ 0 };
-    l->sampled_busy_ns = l->sampled_idle_ns = l->stats_ns = 0;
-    l->busy_share = 0;
+    l->sampled_busy_ns = l->sampled_idle_ns = l->sampled_sleep_ns = l->wait_ns = l->stats_ns = 0;
+    l->busy_share = l->sleep_share = l->wait_share = 0;
   }
   RN_FEATURES_WITH (n, attach)
     (*f)->attach(n);
@@ -483,7 +483,6 @@ static void sample_shares(struct rn_node *n, uint32_t idx) {
   struct rn_node_lcore *l = &n->lcores[idx];
   const struct rn_stats_lcore *s = &l->stats.lcore;
   const uint64_t all_ns = s->busy_ns + s->idle_ns - l->sampled_busy_ns - l->sampled_idle_ns;
-  l->tid = (uint32_t)atomic_load_explicit(&rn_topo_stats(&n->view, idx)->tid, memory_order_relaxed);
   l->busy_share = share_of(&l->sampled_busy_ns, s->busy_ns, all_ns);
   l->sleep_share = share_of(&l->sampled_sleep_ns, s->sleep_ns, all_ns);
   l->wait_share = share_of(&l->wait_ns, rn_usage_wait_ns(n->pid, l->tid), all_ns);
@@ -500,6 +499,7 @@ void rn_node_sample(struct rn_node *n, bool share) {
   for (uint32_t i = 0; n->state != RN_NODE_NONE && i < n->topo.lcore_count; i++) {
     struct rn_node_lcore *l = &n->lcores[i];
     (void)rn_stats_read(rn_topo_stats(&n->view, i), &l->stats, &l->stats_ns);
+    l->tid = (uint32_t)atomic_load_explicit(&rn_topo_stats(&n->view, i)->tid, memory_order_relaxed);
     if (share)
       sample_shares(n, i);
   }

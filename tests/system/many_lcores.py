@@ -10,6 +10,7 @@ example: tests/system/many_lcores.py the_lcores_of_a_director_share_their_claims
 
 import json
 import os
+import signal
 import subprocess
 import sys
 import threading
@@ -78,6 +79,29 @@ def sixty_four_lcores_redeploy_128_threads(world):
             check(old.process.wait(PATIENCE_S) == 0, old.log())
             until(lambda: min(requests(node)) > 0, PATIENCE_S, lambda: f"each lcore has served a call: {requests(node)}", 0.5)
         check(len(os.listdir(f"/proc/{new.process.pid}/fd")) < 800, "the service has too many descriptors")
+
+
+@case
+def status_names_the_threads_of_the_current_data_plane(world):
+    node = world.add("node", lcores={"count": 16})
+    node.start()
+
+    def serves_after(pid):
+        dataplane = node.try_ask("status").get("dataplane", {})
+        return dataplane.get("state") == "serving" and dataplane["pid"] != pid and dataplane
+
+    def check_threads(after=0):
+        dataplane, _ = until(lambda: serves_after(after), PATIENCE_S, "the data plane serves")
+        named = {lcore["tid"] for lcore in dataplane["lcores"]}
+        threads = set(map(int, os.listdir(f"/proc/{dataplane['pid']}/task")))
+        check(len(named) == 16 and named <= threads, f"status names {named}, and the threads are {threads}")
+        return dataplane["pid"]
+
+    pid = check_threads()
+    os.kill(pid, signal.SIGKILL)
+    check_threads(after=pid)
+    node.ctl("upgrade")
+    check_threads()
 
 
 @case
