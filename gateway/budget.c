@@ -180,10 +180,22 @@ static bool end_largest(struct rn_gw_loop *l, uint64_t stalled_ns) {
 
 /* ---- turns ---- */
 
+static bool is_running(const struct rn_gw_ticket *t) {
+  return is_response(t) || t->x->flow.has_slot;
+}
+
+/* A request of a stream with a slot goes before those of all streams that may still wait for one.
+ * The server need not give its slots in our order, so the older ones may be waiting for its end. */
+static bool passes(const struct rn_gw_ticket *t, const struct rn_gw_exchange *other) {
+  return !is_response(t) && t->x->flow.has_slot && !other->flow.has_slot;
+}
+
 /* Whether no older call of its connection has or awaits a large message in this direction. */
 static bool is_oldest(const struct rn_gw_ticket *t) {
   for (const struct rn_list *n = t->x->conn_node.prev; n != &t->x->conn->exchanges; n = n->prev) {
     const struct rn_gw_exchange *x = exchange_at(n);
+    if (passes(t, x))
+      continue;
     if (is_response(t)
             ? x->flow.response.state != RN_GW_TICKET_NONE || x->out.cap >= RN_GW_LARGE_BYTES
             : x->flow.request.state != RN_GW_TICKET_NONE)
@@ -210,8 +222,7 @@ static uint64_t grant_round(struct rn_gw_loop *l, bool oldest) {
     next = n->next;
     if (!is_ready(t) || (oldest && !is_oldest(t)))
       continue;
-    /* A stream whose last message is still here may be waiting for a slot. */
-    const bool is_urgent = oldest && (is_response(t) || t->x->lent < t->bytes);
+    const bool is_urgent = oldest && is_running(t);
     if (t->bytes <= (oldest ? left_of(l, is_urgent ? 7 : 6) : rn_gw_budget_room(t->x->conn))) {
       grant(t);
       continue;
@@ -224,30 +235,67 @@ static uint64_t grant_round(struct rn_gw_loop *l, bool oldest) {
   return patience_ns;
 }
 
-/* If only windows and waiting requests fill the memory, nothing would ever leave it. An upload
- * still waits behind older ones, which get their slots first. */
-static void grant_if_stuck(struct rn_gw_loop *l) {
-  uint64_t uploads_ns = UINT64_MAX;
-  if (l->budget.reserved_bytes > 0)
-    return;
+/* What the calls of a loop hold, among all of them, and among those with a slot. */
+struct holders {
+  bool has_output;           /* a client has yet to take a large message */
+  uint64_t blocked_bytes;    /* of the tickets of streams without a slot whose message is whole */
+  uint64_t uploads_ns;       /* when the oldest call began whose large message is in librpcnet */
+  uint64_t slots_uploads_ns; /* the same among those with a slot */
+};
+
+static bool ask_for_slot(const struct rn_gw_exchange *x) {
+  if (x->stream == NULL || x->upstream == NULL)
+    return false;
+  x->upstream->is_due = true; /* the first question begins to watch */
+  return rpcnet_stream_has_slot(x->stream) != 0;
+}
+
+static void note_holder(struct holders *h, struct rn_gw_exchange *x) {
+  const struct rn_gw_ticket *t = &x->flow.request;
+  const bool uploads = x->lent > RN_GW_WINDOW && t->state == RN_GW_TICKET_NONE;
+  x->flow.has_slot = (uploads || t->state != RN_GW_TICKET_NONE) && ask_for_slot(x);
+  h->has_output |= x->out.cap >= RN_GW_LARGE_BYTES;
+  if (t->state == RN_GW_TICKET_GRANTED && x->is_blocked && !x->flow.has_slot)
+    h->blocked_bytes += t->bytes;
+  if (uploads)
+    h->uploads_ns = rn_least(h->uploads_ns, x->since_ns);
+  if (uploads && x->flow.has_slot)
+    h->slots_uploads_ns = rn_least(h->slots_uploads_ns, x->since_ns);
+}
+
+static struct holders survey(struct rn_gw_loop *l) {
+  struct holders h = { .uploads_ns = UINT64_MAX, .slots_uploads_ns = UINT64_MAX };
   for (const struct rn_list *n = l->conns.next; n != &l->conns; n = n->next) {
     const struct rn_gw_conn *c = RN_LIST_ENTRY(n, struct rn_gw_conn, node);
-    for (const struct rn_list *m = c->exchanges.next; m != &c->exchanges; m = m->next) {
-      const struct rn_gw_exchange *x = exchange_at(m);
-      if (x->out.cap >= RN_GW_LARGE_BYTES)
-        return;
-      if (x->lent > RN_GW_WINDOW && x->flow.request.state == RN_GW_TICKET_NONE)
-        uploads_ns = rn_least(uploads_ns, x->since_ns);
-    }
+    for (const struct rn_list *m = c->exchanges.next; m != &c->exchanges; m = m->next)
+      note_holder(&h, exchange_at(m));
   }
+  return h;
+}
+
+static bool is_stuck(const struct rn_gw_ticket *t, const struct holders *h) {
+  const uint64_t reserved = t->x->loop->budget.reserved_bytes;
+  if (is_response(t))
+    return reserved <= h->blocked_bytes;
+  if (t->x->flow.has_slot)
+    return reserved <= h->blocked_bytes && t->x->since_ns < h->slots_uploads_ns;
+  return reserved == 0 && t->x->since_ns < h->uploads_ns;
+}
+
+static bool goes_before(const struct rn_gw_ticket *a, const struct rn_gw_ticket *b) {
+  return is_running(a) != is_running(b) ? is_running(a) : a->x->since_ns < b->x->since_ns;
+}
+
+/* If only windows and waiting requests fill the memory, nothing would ever leave it. An upload
+ * still waits behind older ones, unless it passes them. */
+static void grant_if_stuck(struct rn_gw_loop *l, const struct holders *h) {
   struct rn_gw_ticket *found = NULL;
   for (struct rn_list *n = l->budget.waiting.next; n != &l->budget.waiting; n = n->next) {
     struct rn_gw_ticket *t = RN_LIST_ENTRY(n, struct rn_gw_ticket, node);
-    if ((is_response(t) || t->x->since_ns < uploads_ns) &&
-        (found == NULL || t->x->since_ns < found->x->since_ns))
+    if (is_stuck(t, h) && (found == NULL || goes_before(t, found)))
       found = t;
   }
-  if (found != NULL)
+  if (found != NULL && !h->has_output)
     grant(found);
 }
 
@@ -258,9 +306,10 @@ static uint64_t grant_all(struct rn_gw_loop *l) {
 
 static void on_look(struct rn_timer *t) {
   struct rn_gw_loop *l = RN_LIST_ENTRY(t, struct rn_gw_loop, budget.timer);
+  const struct holders h = survey(l);
   const uint64_t patience_ns = grant_all(l);
   if (patience_ns != UINT64_MAX && !end_largest(l, patience_ns))
-    grant_if_stuck(l);
+    grant_if_stuck(l, &h);
   l->budget.has_news = true;
 }
 

@@ -4,8 +4,9 @@
  * at its sender. A stream gets none while its client has yet to take the message before.
  *
  * Tickets are granted in the order of arrival, while the connection holds no more than is left of
- * three quarters of the memory. The oldest such call of each connection goes first, and may fill
- * seven eighths. So each client makes progress, also if it reads its streams one by one.
+ * three quarters of the memory. The oldest such call of each connection goes first. If it has a
+ * slot at the server, it passes the streams that wait for one, and may fill seven eighths. So each
+ * client makes progress, also if it reads its streams one by one.
  *
  * Back-pressure cannot help if first windows overfill the memory, or if stalled calls block it.
  * Then the connection that holds most loses its largest call. exchange.c ends the calls whose

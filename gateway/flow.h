@@ -19,6 +19,7 @@ struct rn_gw_flow {
   uint64_t moved_ns;   /* when it last passed a message on, or got a ticket */
   size_t recent_bytes; /* of the server's items, since crowd.c last looked */
   bool has_sent;       /* a message to the server */
+  bool has_slot;       /* at the server, when budget.c last asked */
 
   /* Of h2.c. */
   bool is_head, expects_continue;

@@ -520,6 +520,14 @@ struct rpcnet_answer *rpcnet_stream_metadata(struct rpcnet_stream *s, uint32_t w
  * come. */
 size_t rpcnet_stream_memory(struct rpcnet_stream *s);
 
+/* Returns 1 if the server has said that the stream has a slot, and 0 if it may still wait in a
+ * queue. A proxy uses this to choose the streams that get its memory, and asks repeatedly: the
+ * first call begins to watch, and `ready` does not report the change. A node says it at the latest
+ * when it has taken 64 KiB. If the stream has the option `origin`, and `quic.stream_window` is not
+ * lowered, it also says it when the handler waits for an item. Each director adds up to a second.
+ * The result stays 1 if a director later queues the stream again for a retry. */
+int rpcnet_stream_has_slot(struct rpcnet_stream *s);
+
 /* Frees the stream, and gives up the call if it is not over. `ready` is not called after this has
  * returned. Each stream has to be closed, before or after its client. s may be NULL. */
 void rpcnet_stream_close(struct rpcnet_stream *s);

@@ -4,6 +4,7 @@
  * sends FIN when the answer has ended. client_answer.c reads the answers. */
 #include "rpc/client.h"
 #include "quic/liveness.h"
+#include "quic/window.h"
 #include "rpc/clear.h"
 #include "rpc/client_priv.h"
 #include "rpc/flow/tuning.h"
@@ -417,6 +418,16 @@ static void on_timer(struct rn_timer *t) {
   say_expired(c);
   rn_rpc_client_drop_stream(c);
   rn_rpc_client_fail(c, RN_ERR_TIMEOUT, "Request timeout");
+}
+
+bool rn_rpc_client_has_slot(struct rn_rpc_client_call *call) {
+  if (call->s == NULL)
+    return false;
+  /* A director with a smaller window gives credit up to this size to a call in a worker's queue. */
+  if (rn_quic_stream_credit_end(call->s) > RN_QUIC_FIRST_WINDOW)
+    return true;
+  rn_quic_stream_watch(call->s);
+  return false;
 }
 
 /* ---- counters and invariants ---- */

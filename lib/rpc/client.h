@@ -133,6 +133,9 @@ int64_t rn_rpc_client_stream_id(const struct rn_rpc_client_call *call);
 
 /* How many bytes of the call the peer has acknowledged; 0 once its stream is closed. */
 uint64_t rn_rpc_client_acked(const struct rn_rpc_client_call *call);
+/* Whether the server's credit says that the call has a slot. If not, `writable` comes when it gives
+ * more. */
+bool rn_rpc_client_has_slot(struct rn_rpc_client_call *call);
 /* Whether the peer has acknowledged or answered any part of the call. Slow. */
 bool rn_rpc_client_is_acknowledged(const struct rn_rpc_client_call *call);
 

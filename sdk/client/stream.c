@@ -306,6 +306,8 @@ static void flush(struct rpcnet_stream *s) {
     pthread_mutex_lock(&s->job.cl->lock);
     const struct piece *next = s->out.first;
     const bool ends = s->input == INPUT_ENDED;
+    if (s->slot == SLOT_AWAITED && rn_rpc_client_has_slot(s->job.rpc))
+      s->slot = SLOT_GIVEN;
     pthread_mutex_unlock(&s->job.cl->lock);
     if (next == NULL) {
       if (ends)
@@ -455,6 +457,7 @@ static void job_rewind(struct rn_job *job, struct rn_rpc_client_call *ended) {
   for (struct piece *p; (p = queue_get(&s->out)) != NULL; queue_put(&s->kept, p))
     p->next = NULL;
   s->out = s->kept;
+  s->slot = SLOT_UNASKED;
   s->beside_bytes = s->coming_bytes = 0;
   pthread_mutex_unlock(&s->job.cl->lock);
   s->kept = (struct queue){ 0 };

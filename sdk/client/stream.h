@@ -32,6 +32,9 @@ enum output_state {
   OUTPUT_NUDGED  /* the same, and the server has to hear that the user still takes items */
 };
 
+/* For rpcnet_stream_has_slot. Watching the credit costs events, so it begins with the question. */
+enum slot_state { SLOT_UNASKED, SLOT_AWAITED, SLOT_GIVEN };
+
 /* What the present attempt has brought last. */
 enum response_state { RESPONSE_NONE, RESPONSE_ITEM, RESPONSE_FAILED_ITEM };
 
@@ -53,6 +56,7 @@ struct rpcnet_stream {
   struct rpcnet_answer *end; /* how it ended; NULL: it has not */
   enum input_state input;
   enum output_state output;
+  enum slot_state slot;
   bool closed; /* by the user */
   uint64_t nudged_ns;
   size_t beside_bytes; /* the memory in `kept` and in `rpc`, when the driver last looked */

@@ -206,6 +206,19 @@ size_t rpcnet_stream_memory(struct rpcnet_stream *s) {
   return bytes;
 }
 
+int rpcnet_stream_has_slot(struct rpcnet_stream *s) {
+  if (s == NULL || s->job.cl->forks != rn_forks())
+    return 0;
+  pthread_mutex_lock(&s->job.cl->lock);
+  if (s->slot == SLOT_UNASKED && s->end == NULL && !s->closed) {
+    s->slot = SLOT_AWAITED;
+    poke(s);
+  }
+  const bool has_slot = s->slot == SLOT_GIVEN;
+  pthread_mutex_unlock(&s->job.cl->lock);
+  return has_slot;
+}
+
 void rpcnet_stream_close(struct rpcnet_stream *s) {
   if (s == NULL || s->job.cl->forks != rn_forks())
     return;

@@ -435,6 +435,16 @@ size_t rpcnet_stream_memory(struct rpcnet_stream *s) {
   return bytes;
 }
 
+/* A test has no queue, so each stream that the application holds has a slot. */
+int rpcnet_stream_has_slot(struct rpcnet_stream *s) {
+  if (s == NULL)
+    return 0;
+  rn_test_lock();
+  const bool has_slot = s->test != NULL;
+  rn_test_unlock();
+  return has_slot;
+}
+
 void rpcnet_stream_close(struct rpcnet_stream *s) {
   if (s == NULL)
     return;

@@ -42,7 +42,7 @@ HEAD = b"POST /echo HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/jso
 
 
 @contextlib.contextmanager
-def capped(scene, *options, limits):
+def capped(scene, *options, limits, **more):
     """A gateway with one thread, at which a friend makes calls and streams all the time. limits: those that have to be counted."""
     stop, errors = threading.Event(), []
 
@@ -58,7 +58,7 @@ def capped(scene, *options, limits):
         except Exception as error:
             errors.append(error)
 
-    with scene.own("--threads", "1", "--memory", str(MEMORY), "--drain-timeout", "1s", *options) as gateway, channel(gateway) as ch:
+    with scene.own("--threads", "1", "--memory", str(MEMORY), "--drain-timeout", "1s", *options, **more) as gateway, channel(gateway) as ch:
         call(ch)
         (thread := threading.Thread(target=friend, args=[ch])).start()
         try:
@@ -234,6 +234,51 @@ def large_messages_of_open_streams_are_held_back(scene):
         time.sleep(1)  # the gateway must not take this for a deadlock
         post(gateway, "/t.T/Open", b"count")
         same({call.result() for call in calls}, {b"%d" % (5 << 20)})
+
+
+def stream_passes_older_ones(scene, gate, connections, wait_s=1, **more):
+    """The older streams wait for a slot, and their messages fill the memory. They get it only after the newer one has ended."""
+    def messages_for(gate):
+        return iter([gate, bytes(MOST), bytes(1 << 20)])
+
+    def waiting():
+        return scene.directors[0].total("queue", "waiting") + scene.worker.total("queue", "waiting")
+
+    with capped(scene, limits=["held"], **more) as gateway, contextlib.ExitStack() as stack:
+        channels = [stack.enter_context(channel(gateway, **{"grpc.use_local_subchannel_pool": 1})) for _ in range(connections)]
+        blockers = [channels[0].stream_unary("/t.T/TurnOfStream").future(iter([gate]), timeout=PATIENCE_S) for _ in range(2)]
+        until(waiting, PATIENCE_S, "the slot is taken")
+        older = [channels[i % connections].stream_unary("/t.T/TurnOfStream").future(messages_for(gate), timeout=PATIENCE_S) for i in range(14)]
+        until(lambda: gateway.limited("held") > 4, PATIENCE_S, "messages wait")
+        time.sleep(wait_s)
+        post(gateway, "/t.T/Open", b"newer")
+        try:
+            same(channels[0].stream_unary("/t.T/Count")(messages_for(b"newer"), timeout=PATIENCE_S / 4), b"%d" % (5 << 20))
+            same(len(channels[0].unary_unary("/t.T/Answer")(order(bytes=MOST - 100), timeout=PATIENCE_S / 4)), MOST - 100)
+        finally:
+            post(gateway, "/t.T/Open", gate)
+        same(len({call.result() for call in blockers + older}), 16)
+
+
+@case
+def a_stream_with_a_slot_passes_those_of_its_connection(scene):
+    stream_passes_older_ones(scene, b"one", 1)
+
+
+@case
+def a_stream_with_a_slot_passes_those_of_other_connections(scene):
+    stream_passes_older_ones(scene, b"several", 4)
+
+
+@long_case
+def queued_streams_do_not_lose_their_memory_to_each_other(scene):
+    """They wait for longer than the 10 s after which a call that blocks a running one is ended."""
+    stream_passes_older_ones(scene, b"patient", 4, wait_s=12)
+
+
+@case
+def a_stream_with_a_slot_passes_without_a_director(scene):
+    stream_passes_older_ones(scene, b"direct", 1, servers=[scene.worker])
 
 
 @case

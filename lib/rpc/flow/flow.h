@@ -72,6 +72,7 @@ struct call_flow {
   bool is_begun;      /* in line: it has filled a step */
   bool untimed;       /* we withhold credit, so the peer's silence is not timed */
   bool awaits_reader; /* rn_call_takes has returned 0 */
+  bool told_slot;     /* slow_tell_slot has sent credit */
   bool hopeless;      /* there will be no room for its answer */
 };
 
@@ -95,7 +96,7 @@ void credit_stream(struct rn_call *c);
 /* Whether the peer cannot send because the call waits for a place or for memory. */
 bool credit_is_withheld(const struct rn_call *c);
 /* Signals to a director, as steps of credit of that many bytes. */
-enum nudge { NUDGE_ITEMS_TAKEN = 1, NUDGE_OTHERS_WAIT = 2 };
+enum nudge { NUDGE_HAS_SLOT = 1, NUDGE_ITEMS_TAKEN = 1, NUDGE_OTHERS_WAIT = 2 };
 void credit_nudge(struct rn_call *c, enum nudge bytes);
 /* Streaming: items were delivered from c->body. It may be replaced, or freed. */
 void credit_delivered(struct rn_call *c);
@@ -129,5 +130,7 @@ void room_leave(struct rn_call *c);
 
 /* slow.c */
 bool slow_is_relayed(const struct rn_call *c);
+/* Tells a proxy once that its stream has a slot, if the handler awaits more items. */
+void slow_tell_slot(struct rn_call *c);
 /* Looks at the caller that has this block, and ends its call or answer if it is too slow. */
 void slow_look(struct rn_rpc_server *v, struct hold *h, bool others_wait);

@@ -178,6 +178,18 @@ void credit_client(struct fwd_call *k) {
   }
 }
 
+/* A worker that does not speak rpcnet/1 has no queue. */
+void credit_tell_slot(struct fwd_call *k) {
+  const struct fwd_try *t = &k->tries[try_is_live(&k->tries[1])];
+  if (!k->relayed || k->kind != RN_HANDLER_STREAMING || k->client == NULL || call_is_whole(k) ||
+      call_flow(k)->told_slot || !try_listens(t) || (t->blocks && !worker_has_taken(t)))
+    return;
+  k->flow.told_slot = true;
+  k->req_credited++;
+  rn_quic_stream_grant(k->client, 1);
+  rn_quic_stream_nudge(k->client);
+}
+
 void credit_worker(struct fwd_call *k) {
   rn_quic_stream_watch(k->client);
   credit_leg(k, &(struct leg){ .from = k->from->s,

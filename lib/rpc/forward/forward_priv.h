@@ -118,6 +118,7 @@ struct fwd_flow {
   uint64_t told_ns;       /* when the worker last heard of that pause */
   uint32_t worker_credit; /* as queue_note_credit saw it last, modulo 2^32 */
   bool is_wanted; /* since the last look, the worker has said that calls wait for the slot */
+  bool told_slot; /* credit_tell_slot has sent credit */
   bool up_waited; /* at the last look, bytes of the request were on their way to a worker */
 };
 
@@ -460,6 +461,8 @@ bool pump_meets_empty(const struct fwd_call *k);
 
 /* forward_credit.c: give the credit that is due for the request, and for the answer of k->from. */
 void credit_client(struct fwd_call *k);
+/* Tells a proxy once that its stream has a slot. Call this at each look. */
+void credit_tell_slot(struct fwd_call *k);
 void credit_worker(struct fwd_call *k);
 /* k has a flow, and ends. */
 void credit_return(struct fwd_call *k);

@@ -136,6 +136,7 @@ static enum rn_reason reason_to_end(struct fwd_call *k) {
   if (call_late_ns(k) <= forward_now(k->f))
     return is_unread(k) ? RN_REASON_FWD_UNREAD : RN_REASON_FWD_LATE;
   queue_tell_pause(k);
+  credit_tell_slot(k);
   return queue_judge(k);
 }
 
