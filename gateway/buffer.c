@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "gateway/conn.h"
+#include "rpc/flow/tuning.h"
 
 #define LEAST_BYTES 64u
 
@@ -62,4 +63,18 @@ void rn_gw_buffer_drop(struct rn_gw_conn *c, struct rn_gw_buffer *b, size_t len)
   free(b->block);
   rn_gw_conn_refund(c, b->cap);
   *b = (struct rn_gw_buffer){ 0 };
+}
+
+void rn_gw_buffer_trim(struct rn_gw_conn *c, struct rn_gw_buffer *b, size_t wanted) {
+  if (b->len == 0 || b->cap / 2 <= rn_most(b->len, wanted))
+    return;
+  memmove(b->block, b->block + b->at, b->len);
+  b->at = 0;
+  uint8_t *block = realloc(b->block, b->len);
+  if (block == NULL)
+    return;
+  c->loop->budget.has_news = true;
+  rn_gw_conn_refund(c, b->cap - b->len);
+  b->block = block;
+  b->cap = b->len;
 }

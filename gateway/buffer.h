@@ -28,6 +28,9 @@ void rn_gw_buffer_put(struct rn_gw_conn *c, struct rn_gw_buffer *b, const void *
 /* Removes bytes from the front. */
 void rn_gw_buffer_drop(struct rn_gw_conn *c, struct rn_gw_buffer *b, size_t len);
 
+/* Shrinks a block that is more than twice as large as its content and as `wanted`. */
+void rn_gw_buffer_trim(struct rn_gw_conn *c, struct rn_gw_buffer *b, size_t wanted);
+
 static inline void rn_gw_buffer_clear(struct rn_gw_conn *c, struct rn_gw_buffer *b) {
   if (b->block != NULL)
     rn_gw_buffer_drop(c, b, b->len);

@@ -539,6 +539,8 @@ static void take_items(struct rn_gw_exchange *x) {
 
 static void serve_stream(struct rn_gw_exchange *x) {
   send_items(x);
+  /* The first bytes of the next message must not keep the block of a large one. */
+  rn_gw_buffer_trim(x->conn, &x->in, rn_most(rn_gw_budget_input_bytes(x), RN_GW_WINDOW));
   take_items(x);
   if (x->state == RN_GW_RETRY) {
     close_stream(x);

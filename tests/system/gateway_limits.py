@@ -267,13 +267,13 @@ def a_stream_with_a_slot_passes_those_of_its_connection(scene):
 
 @case
 def a_stream_with_a_slot_passes_those_of_other_connections(scene):
-    stream_passes_older_ones(scene, b"several", 4)
+    stream_passes_older_ones(scene, b"several", 14)
 
 
 @long_case
 def queued_streams_do_not_lose_their_memory_to_each_other(scene):
     """They wait for longer than the 10 s after which a call that blocks a running one is ended."""
-    stream_passes_older_ones(scene, b"patient", 4, wait_s=12)
+    stream_passes_older_ones(scene, b"patient", 14, wait_s=12)
 
 
 @case
