@@ -286,6 +286,8 @@ void call_credit(struct rn_call *c) {
   body_tell_kept(c);
   if (c->state != CALL_RUNNING)
     credit_stream(c);
+  if (c->state == CALL_STREAMING)
+    slow_tell_slot(c);
 }
 
 /* Leaves the stream its first window: the peer may read the answer only after its last byte. But a

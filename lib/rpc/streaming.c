@@ -72,11 +72,6 @@ static void end_at_fin(struct rn_call *c) {
   call_abort(c, rn_reason_status(RN_REASON_BAD_ITEM, 0));
 }
 
-static void after_items(struct rn_call *c) {
-  slow_tell_slot(c);
-  end_at_fin(c);
-}
-
 /* Gives an item to the handler. False: the handler did not take it. The timeout stops then: a peer
  * whose items wait for the handler is not silent. */
 static bool streaming_give(struct rn_call *c, const uint8_t *item, size_t len) {
@@ -164,7 +159,7 @@ void streaming_feed(struct rn_call *c, const uint8_t *data, size_t len, bool fin
     deliver_kept(c);
   if (fin && c->input == INPUT_OPEN)
     c->input = INPUT_FIN;
-  after_items(c);
+  end_at_fin(c);
 }
 
 void streaming_resume(struct rn_call *c) {
@@ -183,7 +178,7 @@ void streaming_resume(struct rn_call *c) {
     c->h->writable(c);
   if (c->state == CALL_STREAMING && c->output != OUTPUT_FULL && c->body != NULL)
     deliver_kept(c);
-  after_items(c);
+  end_at_fin(c);
 }
 
 void streaming_go_on(struct rn_call *c) {
@@ -191,5 +186,5 @@ void streaming_go_on(struct rn_call *c) {
   streaming_await_item(c);
   if (c->output != OUTPUT_FULL && c->body != NULL)
     deliver_kept(c);
-  after_items(c);
+  end_at_fin(c);
 }

@@ -206,8 +206,8 @@ void rn_call_ask(struct rn_call *c) {
 
 /* Within an item, the credit for its rest has told the proxy. */
 void slow_tell_slot(struct rn_call *c) {
-  if (c->state != CALL_STREAMING || c->input != INPUT_OPEN || !slow_is_relayed(c) ||
-      !awaits_input(c) || is_partial(c) || flow_of(c)->told_slot)
+  if (c->input != INPUT_OPEN || !slow_is_relayed(c) || !awaits_input(c) || is_partial(c) ||
+      flow_of(c)->told_slot)
     return;
   c->flow.told_slot = true;
   credit_nudge(c, NUDGE_HAS_SLOT);
