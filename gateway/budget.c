@@ -239,7 +239,7 @@ static uint64_t grant_round(struct rn_gw_loop *l, bool oldest) {
 struct holders {
   bool has_output;           /* a client has yet to take a large message */
   uint64_t blocked_bytes;    /* of the tickets of streams without a slot whose message is whole */
-  uint64_t uploads_ns;       /* when the oldest call began whose large message is in librpcnet */
+  uint64_t uploads_ns;       /* when the oldest call began that holds a whole large message */
   uint64_t slots_uploads_ns; /* the same among those with a slot */
 };
 
@@ -253,11 +253,13 @@ static bool ask_for_slot(const struct rn_gw_exchange *x) {
 static void note_holder(struct holders *h, struct rn_gw_exchange *x) {
   const struct rn_gw_ticket *t = &x->flow.request;
   const bool uploads = x->lent > RN_GW_WINDOW && t->state == RN_GW_TICKET_NONE;
-  x->flow.has_slot = (uploads || t->state != RN_GW_TICKET_NONE) && ask_for_slot(x);
+  if (uploads || t->state != RN_GW_TICKET_NONE)
+    x->flow.has_slot = ask_for_slot(x);
+  const bool is_blocked = t->state == RN_GW_TICKET_GRANTED && x->is_blocked && !x->flow.has_slot;
   h->has_output |= x->out.cap >= RN_GW_LARGE_BYTES;
-  if (t->state == RN_GW_TICKET_GRANTED && x->is_blocked && !x->flow.has_slot)
+  if (is_blocked)
     h->blocked_bytes += t->bytes;
-  if (uploads)
+  if (uploads || is_blocked)
     h->uploads_ns = rn_least(h->uploads_ns, x->since_ns);
   if (uploads && x->flow.has_slot)
     h->slots_uploads_ns = rn_least(h->slots_uploads_ns, x->since_ns);
@@ -274,12 +276,9 @@ static struct holders survey(struct rn_gw_loop *l) {
 }
 
 static bool is_stuck(const struct rn_gw_ticket *t, const struct holders *h) {
-  const uint64_t reserved = t->x->loop->budget.reserved_bytes;
-  if (is_response(t))
-    return reserved <= h->blocked_bytes;
-  if (t->x->flow.has_slot)
-    return reserved <= h->blocked_bytes && t->x->since_ns < h->slots_uploads_ns;
-  return reserved == 0 && t->x->since_ns < h->uploads_ns;
+  const uint64_t first_ns = t->x->flow.has_slot ? h->slots_uploads_ns : h->uploads_ns;
+  return t->x->loop->budget.reserved_bytes <= h->blocked_bytes &&
+         (is_response(t) || t->x->since_ns < first_ns);
 }
 
 static bool goes_before(const struct rn_gw_ticket *a, const struct rn_gw_ticket *b) {

@@ -11,6 +11,7 @@ example: tests/system/gateway_limits.py unread_streams
 import contextlib
 import gzip
 import http.client
+import queue
 import resource
 import select
 import signal
@@ -236,28 +237,36 @@ def large_messages_of_open_streams_are_held_back(scene):
         same({call.result() for call in calls}, {b"%d" % (5 << 20)})
 
 
-def stream_passes_older_ones(scene, gate, connections, wait_s=1, **more):
-    """The older streams wait for a slot, and their messages fill the memory. They get it only after the newer one has ended."""
-    def messages_for(gate):
-        return iter([gate, bytes(MOST), bytes(1 << 20)])
+def waiting(scene):
+    return sum(node.total("queue", "waiting") for node in (*scene.directors, scene.worker))
 
-    def waiting():
-        return scene.directors[0].total("queue", "waiting") + scene.worker.total("queue", "waiting")
 
-    with capped(scene, limits=["held"], **more) as gateway, contextlib.ExitStack() as stack:
-        channels = [stack.enter_context(channel(gateway, **{"grpc.use_local_subchannel_pool": 1})) for _ in range(connections)]
-        blockers = [channels[0].stream_unary("/t.T/TurnOfStream").future(iter([gate]), timeout=PATIENCE_S) for _ in range(2)]
-        until(waiting, PATIENCE_S, "the slot is taken")
-        older = [channels[i % connections].stream_unary("/t.T/TurnOfStream").future(messages_for(gate), timeout=PATIENCE_S) for i in range(14)]
-        until(lambda: gateway.limited("held") > 4, PATIENCE_S, "messages wait")
-        time.sleep(wait_s)
-        post(gateway, "/t.T/Open", b"newer")
+@contextlib.contextmanager
+def queued_streams(scene, gateway, ch, gate, connections):
+    """They wait for a slot, and their messages fill the memory. They get it only after the block has ended."""
+    def upload(ch, *items):
+        return ch.stream_unary("/t.T/TurnOfStream").future(iter([gate, *items]), timeout=PATIENCE_S)
+
+    with contextlib.ExitStack() as stack:
+        channels = [ch, *(stack.enter_context(channel(gateway)) for _ in range(connections - 1))]
+        calls = [upload(ch), upload(ch)]
         try:
-            same(channels[0].stream_unary("/t.T/Count")(messages_for(b"newer"), timeout=PATIENCE_S / 4), b"%d" % (5 << 20))
-            same(len(channels[0].unary_unary("/t.T/Answer")(order(bytes=MOST - 100), timeout=PATIENCE_S / 4)), MOST - 100)
+            until(lambda: waiting(scene), PATIENCE_S, "the slot is taken")
+            calls += [upload(channels[i % connections], bytes(MOST), bytes(1 << 20)) for i in range(14)]
+            until(lambda: gateway.limited("held") > 4, PATIENCE_S, "messages wait")
+            time.sleep(1)
+            yield
         finally:
             post(gateway, "/t.T/Open", gate)
-        same(len({call.result() for call in blockers + older}), 16)
+        same(len({call.result() for call in calls}), 16)
+
+
+def stream_passes_older_ones(scene, gate, connections, wait_s=0, **more):
+    with capped(scene, limits=["held"], **more) as gateway, channel(gateway) as ch, queued_streams(scene, gateway, ch, gate, connections):
+        time.sleep(wait_s)
+        post(gateway, "/t.T/Open", b"newer")
+        same(ch.stream_unary("/t.T/Count")(iter([b"newer", bytes(MOST), bytes(1 << 20)]), timeout=PATIENCE_S / 4), b"%d" % (5 << 20))
+        same(len(ch.unary_unary("/t.T/Answer")(order(bytes=MOST - 100), timeout=PATIENCE_S / 4)), MOST - 100)
 
 
 @case
@@ -273,12 +282,51 @@ def a_stream_with_a_slot_passes_those_of_other_connections(scene):
 @long_case
 def queued_streams_do_not_lose_their_memory_to_each_other(scene):
     """They wait for longer than the 10 s after which a call that blocks a running one is ended."""
-    stream_passes_older_ones(scene, b"patient", 14, wait_s=12)
+    stream_passes_older_ones(scene, b"patient", 14, wait_s=11)
 
 
 @case
 def a_stream_with_a_slot_passes_without_a_director(scene):
     stream_passes_older_ones(scene, b"direct", 1, servers=[scene.worker])
+
+
+def send_large_messages(items, call, *first):
+    for item in *first, bytes(MOST), bytes(1 << 20), None:
+        items.put(item)
+    same(call.result(PATIENCE_S / 4), b"%d" % (5 << 20))
+
+
+@case
+def a_stream_passes_if_it_gets_its_slot_before_its_first_message(scene):
+    for gate, servers in (b"silent", [scene.worker]), (b"silent behind", scene.directors):
+        with capped(scene, limits=["held"], servers=servers) as gateway, channel(gateway) as ch, queued_streams(scene, gateway, ch, gate, 1):
+            before, items = waiting(scene), queue.Queue()
+            blockers = [ch.stream_unary("/t.T/Count").future(iter([gate + b"2"]), timeout=PATIENCE_S) for _ in range(3)]
+            until(lambda before=before: waiting(scene) > before, PATIENCE_S, "both slots are taken")
+            call = ch.stream_unary("/t.T/Count").future(iter(items.get, None), timeout=PATIENCE_S)
+            until(lambda before=before: waiting(scene) > before + 1, PATIENCE_S, "the stream waits")
+            post(gateway, "/t.T/Open", gate + b"2")
+            same({blocker.result() for blocker in blockers}, {b"0"})
+            send_large_messages(items, call, (gate + b"2").ljust(MOST, b"\0"))
+            call = ch.stream_unary("/t.T/Count").future(iter(items.get, None), timeout=PATIENCE_S)  # this one finds a free slot
+            send_large_messages(items, call, (gate + b"2").ljust(MOST, b"\0"))
+
+
+@case
+def the_oldest_stream_goes_on_if_no_node_reports_its_slot(scene):
+    """A director with a small window cannot report it, like one of an earlier release."""
+    director, items = scene.add_director(rpc={"trusted_directors": ["dns:localhost"]}, quic={"stream_window": "32KiB"}), queue.Queue()
+    try:
+        scene.start("t.T.Count")
+        with capped(scene, limits=["held"], servers=[director]) as gateway, channel(gateway) as ch:
+            post(gateway, "/t.T/Open", b"oldest")
+            items.put(b"oldest")
+            call = ch.stream_unary("/t.T/Count").future(iter(items.get, None), timeout=PATIENCE_S)
+            with queued_streams(scene, gateway, ch, b"younger", 14):
+                send_large_messages(items, call)
+    finally:
+        scene.directors.remove(director)
+        director.stop()
 
 
 @case

@@ -91,7 +91,7 @@ async def turn_of_stream(requests: rpcnet.Items[bytes]) -> str:
 @service.stream("t.T.Count", concurrency=2)
 async def count_bytes(requests: rpcnet.Items[bytes]) -> str:
     """Waits for the gate that its first item names."""
-    await gates[await anext(requests)].wait()
+    await gates[(await anext(requests))[:16].rstrip(b"\0")].wait()
     return str(sum([len(item) async for item in requests]))
 
 
