@@ -198,7 +198,7 @@ def applications(world):
     for program, *args in (["hello"], ["calculator"], ["chat"], ["files", files], ["tokens"]):
         process = node.place.popen(f"{world.build}/examples/example-{program}", *args, env=env)
         world.extras.append(SimpleNamespace(end=process.kill))
-    until(lambda: len(node.ask("apps")["applications"]) == 5, 10, "all are attached")
+    until(lambda: [app["state"] for app in node.ask("apps")["applications"]] == ["attached"] * 5, 10, "all are attached")
     until(lambda: director.worker_ids() == {node.id}, 30, "the director knows the node")
     place = world.place()
     for target in (node, director):

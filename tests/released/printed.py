@@ -61,12 +61,15 @@ class Scene:
         def knows(command, table, count):
             until(lambda: len(self.node.try_ask(command).get(table, [])) >= count, PATIENCE_S, f"the director has its {table}")
 
+        def is_attached():
+            return any(app["state"] == "attached" for app in self.node.try_ask("apps").get("applications", []))
+
         knows("members", "members", 3)
         knows("workers", "workers", 1)
         for table in ("ended", "applications"):  # the first application ends, the second stays
             self.app = subprocess.Popen([f"{BUILD}/examples/example-hello"], stderr=subprocess.DEVNULL,
                                         env={"RPCNET_APP_SOCKET": f"{self.node.directory}/run/app.sock"})
-            knows("apps", "applications", 1)
+            until(is_attached, PATIENCE_S, "the application has attached")  # an earlier end is not listed
             if table == "ended":
                 self.end()
                 knows("apps", table, 1)
