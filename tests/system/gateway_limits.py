@@ -481,6 +481,7 @@ service.run()
 
 @long_case
 def many_methods(scene):
+    """The gateway forgets the methods of earlier services, so 8,500 names do not bring it to its limit."""
     with scene.own("--threads", "1", servers=[scene.worker]) as gateway:
         for number in range(34):
             with Program(f"{scene.world.work}/methods.log", sys.executable, "-c", MANY_METHODS, f"{scene.worker.directory}/run/app.sock", number) as service:
@@ -489,7 +490,7 @@ def many_methods(scene):
                 until(lambda lists=lists: post(gateway, "/absent", b"") and gateway.metrics()["lists_total"] > lists, PATIENCE_S, "a new list")
                 service.process.terminate()
                 service.wait()
-        same((gateway.limited("methods"), post(gateway, "/t.T/Answer", order())[0]), (1, 200))
+        same((gateway.limited("methods"), post(gateway, "/t.T/Answer", order())[0]), (0, 200))
 
 
 @long_case
@@ -599,8 +600,8 @@ def a_server_that_is_gone(scene):
     with scene.own("--threads", "1", servers=[node]) as gateway:
         same(post(gateway, "/reverse", b"ab")[0], 200)
         node.kill()
-        time.sleep(1.5)  # so that the gateway doubts its connection, and does not send the call
-        same(post(gateway, "/reverse", b"ab")[0], 503)
+        until(lambda: post(gateway, "/reverse", b"ab", {"Connect-Timeout-Ms": "3000"})[0] == 504, PATIENCE_S, "calls wait for a connection")
+        same(post(gateway, "/reverse", b"ab")[0], 503)  # after 60 s
         for _ in range(3):
             same(post(gateway, "/reverse", b"ab", {"Connect-Timeout-Ms": "3000"})[0], 503)
         node.start()
