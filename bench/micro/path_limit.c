@@ -2,6 +2,8 @@
  *
  *   clients -> director -> workers -> attached applications, which echo
  *
+ * Without workers there is no director either. The clients then call one node, which is a worker.
+ *
  * Each node has lcores of the product, from their loop down to the Ethernet frames. All stages take
  * turns in one thread, so they share its cache. The director is the bottleneck: after each of its
  * bursts, the other stages answer what it has sent. Their clock is simulated, so the work is the
@@ -24,13 +26,14 @@
 #define IDLE_NS   UINT64_C(100000)     /* a turn in which no frame was sent */
 #define HANG_NS   (60 * RN_NS_PER_S)
 
-enum { CLIENTS_HOST, DIRECTOR_HOST, FIRST_WORKER_HOST };
+enum { CLIENTS_HOST, FRONT_HOST, FIRST_WORKER_HOST };
 enum stage { CLIENT, DIRECTOR, WORKER, APPLICATION, STAGES };
 static const char *const stage_names[STAGES] = { "client", "director", "worker", "application" };
 
 struct path {
   struct clients *clients;
-  struct node *director, *workers[RN_BAL_WORKERS_MAX];
+  struct node *front; /* the node that the clients call: the director, or the only worker */
+  struct node *workers[RN_BAL_WORKERS_MAX];
   uint32_t worker_count;
   uint64_t read_ns;          /* the last reading of the real clock */
   uint64_t spent_ns[STAGES]; /* real time */
@@ -100,7 +103,8 @@ static void worker_turn(struct path *p, struct node *n) {
   }
   if (busy == 0)
     return;
-  application_counted(p, n);
+  if (n->app != NULL)
+    application_counted(p, n);
   for (; busy != 0; busy &= busy - 1) {
     struct node_lcore *l = &n->lcores[__builtin_ctzll(busy)];
     if (n->app_has_worked || node_is_due(l)) {
@@ -111,18 +115,23 @@ static void worker_turn(struct path *p, struct node *n) {
   }
 }
 
-static void turn(struct path *p) {
-  const struct lan_host *host = p->director->host;
-  const uint64_t received = host->received;
-  p->read_ns = machine_real_ns();
-  client_counted(p);
-  for (struct node_lcore *l = p->director->lcores; l < p->director->end; l++) {
+static void director_turn(struct path *p, struct node *n) {
+  for (struct node_lcore *l = n->lcores; l < n->end; l++) {
     if (!node_is_due(l))
       continue;
     prepare(p, l, DIRECTOR);
     director_counted(p, l);
     node_control(l);
   }
+}
+
+static void turn(struct path *p) {
+  const struct lan_host *host = p->front->host;
+  const uint64_t received = host->received;
+  p->read_ns = machine_real_ns();
+  client_counted(p);
+  if (p->front != p->workers[0])
+    director_turn(p, p->front);
   for (uint32_t i = 0; i < p->worker_count; i++)
     worker_turn(p, p->workers[i]);
   const uint64_t frames = host->received - received;
@@ -162,18 +171,20 @@ static void mute_bells(uint32_t lcores) {
   }
 }
 
-static struct path *path_new(uint32_t clients, uint32_t workers, uint32_t calls, uint32_t lcores) {
+static struct path *path_new(struct node_plan *plan, uint32_t lcores) {
   static struct path p;
-  const struct rn_addr director = lan_addr(DIRECTOR_HOST, 0, LAN_NODE_PORT);
+  const struct rn_addr front = lan_addr(FRONT_HOST, 0, LAN_NODE_PORT);
   mute_bells(lcores);
-  lan_start(FIRST_WORKER_HOST + workers, lcores);
+  lan_start(FIRST_WORKER_HOST + plan->workers, lcores);
   machine_start();
-  const struct pki *pki = pki_new(PKI_P256);
-  p.worker_count = workers;
-  for (uint32_t i = 0; i < workers; i++)
-    p.workers[i] = node_new_worker(FIRST_WORKER_HOST + i, pki);
-  p.director = node_new_director(DIRECTOR_HOST, pki, workers, clients, calls);
-  p.clients = clients_new(CLIENTS_HOST, clients, &director);
+  plan->pki = pki_new(PKI_P256);
+  for (; p.worker_count < plan->workers; p.worker_count++)
+    p.workers[p.worker_count] = node_new_worker(FIRST_WORKER_HOST + p.worker_count, plan);
+  if (plan->workers > 0)
+    p.front = node_new_director(FRONT_HOST, plan);
+  else
+    p.front = p.workers[p.worker_count++] = node_new_worker(FRONT_HOST, plan);
+  p.clients = clients_new(CLIENTS_HOST, plan->clients, &front, node_method(plan));
   finish(&p);
   for (const uint64_t end_ns = machine_now_ns() + SETTLE_NS; machine_now_ns() < end_ns;)
     turn(&p);
@@ -184,8 +195,9 @@ static struct path *path_new(uint32_t clients, uint32_t workers, uint32_t calls,
 
 struct options {
   struct rounds r;
-  uint32_t clients, workers, lcores;
-  uint32_t calls_max; /* open, of all clients */
+  struct node_plan plan;
+  uint32_t lcores;
+  double loss_percent, every_s;
   struct rounds_list bytes, bursts;
 };
 
@@ -196,22 +208,34 @@ struct load {
 struct result {
   double ns[STAGES][ROUNDS_MAX]; /* for each call */
   uint64_t calls;
-  uint64_t received, sent; /* frames of the director */
+  uint64_t received, sent; /* frames of the front node */
   uint64_t turns[STAGES];
+  struct rn_quic_stats before, after; /* of the front node */
 };
 
+static struct rn_quic_stats quic_stats_of(const struct node *n) {
+  struct rn_quic_stats sum = { 0 };
+  for (const struct node_lcore *l = n->lcores; l < n->end; l++) {
+    const struct rn_quic_stats *one = rn_quic_stats(l->lcore.quic);
+#define RN_METRIC(name, kind, unit, help) sum.name += one->name;
+#include "schema/metrics/quic.def"
+#undef RN_METRIC
+  }
+  return sum;
+}
+
 static void measure(struct path *p, const struct options *o, struct load load, struct result *out) {
-  const struct lan_host *host = p->director->host;
+  const struct lan_host *host = p->front->host;
   /* A director makes batches only after a block of answers, and some from each worker. */
   const bool learns = p->clients->answered == 0 || o->r.calls == 0;
-  const uint64_t warm_up = (uint64_t)o->clients * load.outstanding * 4 +
-                           (learns ? o->lcores * o->workers * RN_BATCH_BLOCK * 5 / 4 : 0);
+  const uint64_t warm_up = (uint64_t)o->plan.clients * load.outstanding * 4 +
+                           (learns ? o->lcores * o->plan.workers * RN_BATCH_BLOCK * 5 / 4 : 0);
   finish(p);
-  p->director->host->burst = load.burst;
+  p->front->host->burst = load.burst;
   clients_call(p->clients, load.outstanding, load.bytes);
   for (const uint64_t end = p->clients->answered + warm_up; p->clients->answered < end;)
     turn(p);
-  *out = (struct result){ 0 };
+  *out = (struct result){ .before = quic_stats_of(p->front) };
   machine_instrument();
   for (int r = 0; r < o->r.rounds; r++) {
     const uint64_t answered = p->clients->answered, received = host->received, sent = host->sent;
@@ -232,13 +256,36 @@ static void measure(struct path *p, const struct options *o, struct load load, s
     out->received += host->received - received;
     out->sent += host->sent - sent;
   }
+  out->after = quic_stats_of(p->front);
+}
+
+/* The front node's metrics that are not 0: counters for all rounds, and gauges at their end. */
+static void print_quic_stats(const struct result *r) {
+  enum { GAUGE, COUNTER };
+  const struct {
+    const char *name;
+    uint64_t value;
+  } all[] = {
+#define RN_METRIC(name, kind, unit, help) { #name, r->after.name - (kind) * r->before.name },
+#include "schema/metrics/quic.def"
+#undef RN_METRIC
+  };
+  const char *separator = "";
+  printf(", \"quic\": {");
+  for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
+    if (all[i].value == 0)
+      continue;
+    printf("%s\"%s\": %" PRIu64, separator, all[i].name, all[i].value);
+    separator = ", ";
+  }
+  printf("}");
 }
 
 static void print_json(const struct options *o, struct load load, struct result *r, bool first) {
   printf("%s  {\"clients\": %u, \"workers\": %u, \"outstanding\": %u, \"bytes\": %u, "
          "\"burst\": %u, \"calls\": %" PRIu64,
-         first ? "[\n" : ",\n", o->clients, o->workers, load.outstanding, load.bytes, load.burst,
-         r->calls);
+         first ? "[\n" : ",\n", o->plan.clients, o->plan.workers, load.outstanding, load.bytes,
+         load.burst, r->calls);
   for (int s = 0; s < STAGES; s++) {
     const char *name = stage_names[s];
     const double median = rounds_median(r->ns[s], o->r.rounds);
@@ -248,6 +295,7 @@ static void print_json(const struct options *o, struct load load, struct result 
   printf(", \"lcores\": %u, \"director_turns_per_call\": %.3f, \"worker_turns_per_call\": %.3f",
          o->lcores, (double)r->turns[DIRECTOR] / (double)r->calls,
          (double)r->turns[WORKER] / (double)r->calls);
+  print_quic_stats(r);
   printf(", \"director_received_per_call\": %.2f, \"director_sent_per_call\": %.2f}",
          (double)r->received / (double)r->calls, (double)r->sent / (double)r->calls);
 }
@@ -272,11 +320,20 @@ static void complete(struct argp_state *state, struct options *o) {
   if (o->bursts.count == 0)
     rounds_add(state, &o->bursts, RN_LINK_BURST);
   for (int i = 0; i < o->r.count; i++) {
-    if (o->clients * o->r.outstanding[i] > o->calls_max)
-      o->calls_max = o->clients * o->r.outstanding[i];
+    if (o->plan.clients * o->r.outstanding[i] > o->plan.calls)
+      o->plan.calls = o->plan.clients * o->r.outstanding[i];
   }
-  if (o->calls_max > CLIENTS_CALLS_MAX)
+  if (o->plan.calls > CLIENTS_CALLS_MAX)
     argp_error(state, "--clients times OUTSTANDING is at most %u", CLIENTS_CALLS_MAX);
+}
+
+static double fraction(struct argp_state *state, const char *option, const char *arg, double least,
+                       double most) {
+  char *end;
+  const double value = strtod(arg, &end);
+  if (end == arg || *end != '\0' || !(value >= least && value <= most))
+    argp_error(state, "%s is a number of %g to %g: %s", option, least, most, arg);
+  return value;
 }
 
 static error_t parse(int key, char *arg, struct argp_state *state) {
@@ -286,10 +343,22 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     state->child_inputs[0] = &o->r;
     return 0;
   case 'n':
-    o->clients = rounds_number(state, "--clients", arg, 1, CLIENTS_MAX);
+    o->plan.clients = rounds_number(state, "--clients", arg, 1, CLIENTS_MAX);
     return 0;
   case 'w':
-    o->workers = rounds_number(state, "--workers", arg, 1, RN_BAL_WORKERS_MAX);
+    o->plan.workers = rounds_number(state, "--workers", arg, 0, RN_BAL_WORKERS_MAX);
+    return 0;
+  case 'e':
+    o->plan.builtin = true;
+    return 0;
+  case 'o':
+    o->loss_percent = fraction(state, "--loss", arg, 0, 20);
+    return 0;
+  case 'y': /* a longer rest would come close to the idle timeout */
+    o->every_s = fraction(state, "--every", arg, 0.001, 25);
+    return 0;
+  case 't':
+    settings_put(&o->plan.settings, "%s", arg);
     return 0;
   case 'l':
     o->lcores = rounds_number(state, "--lcores", arg, 1, RN_TOPO_LCORES_MAX);
@@ -315,7 +384,16 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
 int main(int argc, char **argv) {
   static const struct argp_option opts[] = {
     { "clients", 'n', "N", 0, "each with a connection and a port of its own (default 120)", 0 },
-    { "workers", 'w', "N", 0, "each with one application (default 10)", 0 },
+    { "workers", 'w', "N", 0,
+      "behind the director, each with one application (default 10); 0: no director, and the "
+      "clients call one worker",
+      0 },
+    { "echo", 'e', NULL, 0, "call the workers' built-in echo, without applications", 0 },
+    { "loss", 'o', "PERCENT", 0, "of the frames on each link, after the handshakes (default 0)",
+      0 },
+    { "every", 'y', "S", 0, "each client calls only every S simulated seconds, and rests between",
+      0 },
+    { "set", 't', "SECTION.KEY=YAML", 0, "a key of all nodes' configuration; may be repeated", 0 },
     { "lcores", 'l', "N", 0, "of the director and of each worker (default 1)", 0 },
     { "bytes", 'b', "N", 0, "of params and of answer (default 32); may be repeated", 0 },
     { "burst", 'u', "N", 0, "most frames in a turn of the director (default 64); may be repeated",
@@ -329,15 +407,19 @@ int main(int argc, char **argv) {
     .parser = parse,
     .args_doc = "[OUTSTANDING...]",
     .doc = "Time per call of clients, director, workers and applications, in memory. OUTSTANDING: "
-           "calls that each client keeps open (default 1). Frames are the director's, per call."
-           "\vexample: path_limit --clients 1000 --bytes 32 --bytes 1000 --burst 4 --burst 64",
+           "calls that each client keeps open (default 1). Frames are per call, of the node that "
+           "the clients call. The JSON also has the QUIC metrics of that node."
+           "\vexample: path_limit --clients 1000 --bytes 32 --bytes 1000 --burst 4 --burst 64\n"
+           "example: path_limit --clients 1000 --workers 0 --every 5 --set lcores.idle=spin",
     .children = children
   };
   static struct result result;
-  struct options o = { .clients = 120, .workers = 10, .lcores = 1 };
+  static struct options o = { .plan = { .clients = 120, .workers = 10 }, .lcores = 1 };
   argp_parse(&argp, argc, argv, 0, NULL, &o);
   rn_log_init("path_limit", RN_LOG_WARN);
-  struct path *p = path_new(o.clients, o.workers, o.calls_max, o.lcores);
+  struct path *p = path_new(&o.plan, o.lcores);
+  lan_lose(o.loss_percent / 100);
+  p->clients->every_ns = (uint64_t)(o.every_s * RN_NS_PER_S);
   for (int i = 0; i < o.r.count * o.bytes.count * o.bursts.count; i++) {
     const struct load load = { .outstanding = o.r.outstanding[i / o.bursts.count / o.bytes.count],
                                .bytes = o.bytes.values[i / o.bursts.count % o.bytes.count],

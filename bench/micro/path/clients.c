@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "bench/micro/path/machine.h"
-#include "bench/micro/path/node.h"
 #include "bench/wire.h"
 #include "sys/clock.h"
 #include "util/layout.h"
@@ -41,7 +40,8 @@ static void on_answer(void *user, struct rn_rpc_client_call *call, const struct 
   c->answered++;
   c->open--;
   one->open--;
-  make_due(one);
+  if (c->every_ns == 0)
+    make_due(one);
 }
 
 static void make_calls(struct clients *c, struct client *one) {
@@ -49,7 +49,7 @@ static void make_calls(struct clients *c, struct client *one) {
                                              .time_left_ns = DEADLINE_NS };
   const struct rn_quic_loan params = { .data = c->params, .len = c->bytes };
   for (; one->open < c->outstanding; one->open++, c->open++)
-    must(rn_rpc_client_call_with(c->peer.client, one->conn, NODE_METHOD, &context, &params,
+    must(rn_rpc_client_call_with(c->peer.client, one->conn, c->method, &context, &params,
                                  DEADLINE_NS, on_answer, one, NULL),
          "a call cannot be made");
   one->is_due = false;
@@ -58,8 +58,16 @@ static void make_calls(struct clients *c, struct client *one) {
 void clients_call(struct clients *c, uint32_t outstanding, uint32_t bytes) {
   c->outstanding = outstanding;
   c->bytes = bytes;
-  for (uint32_t i = 0; i < c->count; i++)
+  c->waking_ns = machine_now_ns();
+  for (uint32_t i = 0; c->every_ns == 0 && i < c->count; i++)
     make_due(&c->all[i]);
+}
+
+static void wake(struct clients *c, uint64_t now_ns) {
+  for (; c->waking_ns <= now_ns; c->waking_ns += c->every_ns / c->count) {
+    make_due(&c->all[c->waking_idx]);
+    c->waking_idx = (c->waking_idx + 1) % c->count;
+  }
 }
 
 /* ---- turns ---- */
@@ -96,6 +104,8 @@ void clients_turn(struct clients *c) {
     errx(1, "a client has lost its connection");
   while (c->dialled < c->count && c->dialled < c->ready + DIALS)
     dial(c, c->dialled++);
+  if (c->every_ns != 0 && c->outstanding > 0)
+    wake(c, now_ns);
   for (uint32_t i = 0; i < c->due_count; i++)
     make_calls(c, c->due[i]);
   c->due_count = 0;
@@ -146,9 +156,11 @@ static void make_endpoint(struct clients *c) {
   rpc_peer_start(p, peer_tls(NULL, NULL, NULL), NULL, NULL);
 }
 
-struct clients *clients_new(uint32_t host_idx, uint32_t count, const struct rn_addr *server) {
+struct clients *clients_new(uint32_t host_idx, uint32_t count, const struct rn_addr *server,
+                            const char *method) {
   struct clients *c = region_new(rn_round64(sizeof(*c)));
   c->count = count;
+  c->method = method;
   c->host_idx = host_idx;
   c->host = lan_host(host_idx);
   c->server = *server;

@@ -12,12 +12,15 @@
 #include "util/hash.h"
 #include "util/layout.h"
 #include "util/list.h"
+#include "util/rng.h"
 
 #define FRAMES 4096u /* on their way, at most; a sender then waits for a buffer */
 
 static struct lan_host *hosts;
 static uint32_t host_count;
 static uint64_t queue_mask; /* a queue has room for all buffers */
+static double loss;
+static struct rn_rng loss_rng;
 
 struct lan_host *lan_host(uint32_t idx) { return &hosts[idx]; }
 
@@ -29,11 +32,23 @@ struct rn_addr lan_addr(uint32_t host_idx, uint32_t nth, uint32_t port) {
   };
 }
 
+void lan_lose(double share) {
+  loss = share;
+  rn_rng_init(&loss_rng, 3);
+}
+
+static bool is_arp(const struct rte_mbuf *m) {
+  return rte_pktmbuf_mtod(m, const uint8_t *)[RN_ETH_BYTES - 1] == (uint8_t)RN_ETHERTYPE_ARP;
+}
+
+static bool is_lost(const struct rte_mbuf *m) {
+  return loss > 0 && !is_arp(m) && rn_rng_unit(&loss_rng) < loss;
+}
+
 /* Goes by the IP address, so that an ARP request needs no broadcast. */
 static struct lan_host *receiver_of(const struct rte_mbuf *m) {
   const uint8_t *frame = rte_pktmbuf_mtod(m, const uint8_t *);
-  const bool is_arp = frame[RN_ETH_BYTES - 1] == (uint8_t)RN_ETHERTYPE_ARP;
-  const uint8_t *ip = frame + RN_ETH_BYTES + (is_arp ? 24 : 16);
+  const uint8_t *ip = frame + RN_ETH_BYTES + (is_arp(m) ? 24 : 16);
   const uint32_t idx = (uint32_t)ip[1] << 8 | ip[2];
   RN_ASSERT(idx < host_count);
   return &hosts[idx];
@@ -45,7 +60,7 @@ static struct lan_queue *queue_of(struct lan_host *to, const struct rte_mbuf *m)
   const uint8_t *udp = ip + RN_IP4_BYTES;
   const uint32_t source = (uint32_t)udp[0] << 8 | udp[1], port = (uint32_t)udp[2] << 8 | udp[3];
   const uint16_t queues = to->port.queues;
-  if (queues == 1 || frame[RN_ETH_BYTES - 1] == (uint8_t)RN_ETHERTYPE_ARP)
+  if (queues == 1 || is_arp(m))
     return &to->queues[0];
   if (port >= RN_FAR_PORTS_FROM)
     return &to->queues[(port - RN_FAR_PORTS_FROM) % queues];
@@ -61,7 +76,7 @@ static uint16_t tx_burst(struct rn_port *p, uint16_t queue, struct rte_mbuf **m,
   for (uint16_t i = 0; i < n; i++) {
     struct lan_host *to = receiver_of(m[i]);
     struct lan_queue *q = queue_of(to, m[i]);
-    if (to == from) /* it announces its own address */
+    if (to == from || is_lost(m[i])) /* a host announces its own address to itself */
       rte_pktmbuf_free(m[i]);
     else
       q->frames[q->arrived++ & queue_mask] = m[i];

@@ -1,4 +1,4 @@
-/* bench/micro/path/lan.h: an Ethernet in memory, without loss or delay. Each host has a port, like
+/* bench/micro/path/lan.h: an Ethernet in memory, without delay. Each host has a port, like
  * a card that makes UDP checksums and deals a director's ports to its queues. Frames change hands
  * without a copy. */
 #pragma once
@@ -24,6 +24,9 @@ struct lan_host {
 /* Starts DPDK, and makes the hosts 0..count-1. All but the first have this many queues. Call it
  * before machine_start: DPDK measures time. */
 void lan_start(uint32_t count, uint32_t queues);
+
+/* From now on this share of all frames but ARP's is lost, 0..1. Each run loses the same frames. */
+void lan_lose(double share);
 
 struct lan_host *lan_host(uint32_t idx);
 

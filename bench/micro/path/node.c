@@ -3,6 +3,7 @@
 
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -20,6 +21,7 @@
 #include "util/layout.h"
 
 #define STRIKE_CELLS 1024u
+#define BUSY_KIB     64u /* more than a busy connection takes of the heap */
 
 static void *zeroed(size_t bytes) { return region_new(rn_round64(bytes)); }
 
@@ -30,21 +32,30 @@ const struct rn_module rn_module_plugins = { .name = "plugins", .footprint = no_
 /* ---- the start ---- */
 
 /* Keys that are not named have their defaults. No file is opened. */
-static const struct rn_config *configure(uint32_t host_idx, const char *of_role) {
+static const struct rn_config *configure(uint32_t host_idx, const struct node_plan *plan,
+                                         struct settings *s) {
   static struct rn_config cfg;
   const struct rn_addr a = lan_addr(host_idx, 0, 0);
   struct rn_config_errors *errors = rn_config_errors_new();
-  char text[1024];
-  snprintf(text, sizeof(text),
-           "port: { driver: \"null\", mode: owned, addresses: [%u.%u.%u.%u/%d], listen_port: %d }\n"
-           "lcores: { count: %u }\n"
-           "cluster: { enabled: true, ca: /ca.crt }\n%s",
-           a.ip[0], a.ip[1], a.ip[2], a.ip[3], LAN_PREFIX_BITS, LAN_NODE_PORT,
-           lan_host(host_idx)->port.queues, of_role);
-  if (rn_config_load_text("the configuration", text, strlen(text), &cfg, errors) != RN_OK) {
+  settings_put(s, "port.driver=\"null\"");
+  settings_put(s, "port.mode=owned");
+  settings_put(s, "port.addresses=[%u.%u.%u.%u/%d]", a.ip[0], a.ip[1], a.ip[2], a.ip[3],
+               LAN_PREFIX_BITS);
+  settings_put(s, "port.listen_port=%d", LAN_NODE_PORT);
+  settings_put(s, "lcores.count=%u", lan_host(host_idx)->port.queues);
+  settings_put(s, "cluster.enabled=true");
+  settings_put(s, "cluster.ca=/ca.crt");
+  settings_put(s, "tls.cert=/node.crt");
+  settings_put(s, "tls.key=/node.key");
+  for (uint32_t i = 0; i < plan->settings.count; i++)
+    settings_put(s, "%s", plan->settings.sorted[i]);
+  size_t len;
+  char *text = settings_yaml(s, &len);
+  if (rn_config_load_text("the configuration", text, len, &cfg, errors) != RN_OK) {
     rn_config_errors_print(errors, stderr);
     errx(1, "a node refuses its configuration");
   }
+  free(text);
   rn_config_errors_free(errors);
   if (cfg.lcores.count > 16) { /* valgrind has too little address space for the defaults */
     cfg.limits.streams = cfg.limits.calls = cfg.limits.send_segments = 16384;
@@ -52,6 +63,12 @@ static const struct rn_config *configure(uint32_t host_idx, const char *of_role)
     cfg.limits.connection_heap = 32U << 20;
   }
   return &cfg;
+}
+
+static void make_room(struct settings *s, const struct node_plan *plan) {
+  settings_put(s, "limits.connections=%u", 4096 + plan->clients + plan->workers);
+  if (plan->clients > 4096)
+    settings_put(s, "limits.connection_heap=%uKiB", plan->clients * BUSY_KIB);
 }
 
 static void make_region(struct node *n, const struct rn_config *cfg) {
@@ -82,13 +99,14 @@ static struct rn_strike *strike_new(void) {
   return strike;
 }
 
-static struct node *node_new(uint32_t host_idx, const struct pki *pki, const char *of_role) {
+static struct node *node_new(uint32_t host_idx, const struct node_plan *plan,
+                             struct settings *of_role) {
   static _Atomic bool never;
   struct node *n = zeroed(sizeof(*n));
   char why[256] = "";
   n->host = lan_host(host_idx);
-  n->pki = pki;
-  make_region(n, configure(host_idx, of_role));
+  n->pki = plan->pki;
+  make_region(n, configure(host_idx, plan, of_role));
   const uint32_t count = n->view.topo.lcore_count;
   const bool deals = count > 1 && n->view.topo.config.director.enabled;
   if (deals && count > 4) /* as port.dial_ports does, with a driver that has far ports */
@@ -167,23 +185,36 @@ static void attach_app(struct node *n) {
   close(n->attachment.listener);
 }
 
-struct node *node_new_worker(uint32_t host_idx, const struct pki *pki) {
-  struct node *n = node_new(host_idx, pki,
-                            "tls: { cert: /node.crt, key: /node.key, ca: /ca.crt }\n"
-                            "rpc: { trusted_directors: [\"dns:localhost\"] }\n");
-  attach_app(n);
+struct node *node_new_worker(uint32_t host_idx, const struct node_plan *plan) {
+  struct settings s = { 0 };
+  if (plan->workers == 0) {
+    make_room(&s, plan);
+  } else {
+    settings_put(&s, "tls.ca=/ca.crt");
+    settings_put(&s, "rpc.trusted_directors=[\"dns:localhost\"]");
+  }
+  struct node *n = node_new(host_idx, plan, &s);
+  if (!plan->builtin)
+    attach_app(n);
   return n;
 }
 
 /* ---- a director ---- */
 
-static void place_worker(const void *first_host_idx, struct rn_bal_worker *w) {
-  w->addr = lan_addr(*(const uint32_t *)first_host_idx + w->slot, 0, LAN_NODE_PORT);
-  rn_offer_add(&w->offer, rn_bal_key(NODE_METHOD, strlen(NODE_METHOD)));
+struct placing {
+  uint32_t first_host_idx;
+  const char *method;
+};
+
+static void place_worker(const void *placing, struct rn_bal_worker *w) {
+  const struct placing *p = placing;
+  w->addr = lan_addr(p->first_host_idx + w->slot, 0, LAN_NODE_PORT);
+  rn_offer_add(&w->offer, rn_bal_key(p->method, strlen(p->method)));
 }
 
-static void tell_workers(struct node *n, uint32_t first_host_idx, uint32_t count) {
-  const struct rn_worker_set *set = workers_new(count, place_worker, &first_host_idx);
+static void tell_workers(struct node *n, uint32_t first_host_idx, const struct node_plan *plan) {
+  const struct placing placing = { first_host_idx, node_method(plan) };
+  const struct rn_worker_set *set = workers_new(plan->workers, place_worker, &placing);
   struct rn_msg_workers m = { .version = set->version, .bytes = set->bytes };
   for (; m.offset < m.bytes; m.offset += RN_MSG_WORKERS_TAIL_MAX) {
     const uint32_t left = m.bytes - m.offset;
@@ -192,16 +223,14 @@ static void tell_workers(struct node *n, uint32_t first_host_idx, uint32_t count
   }
 }
 
-struct node *node_new_director(uint32_t host_idx, const struct pki *pki, uint32_t workers,
-                               uint32_t clients, uint32_t calls) {
-  char text[512];
-  snprintf(text, sizeof(text),
-           "tls: { cert: /node.crt, key: /node.key }\n"
-           "limits: { connections: %u }\n"
-           "director: { enabled: true, routes: [{ method: \"Shop.*\", max_in_flight: %u }] }\n",
-           4096 + clients + workers, 12000 + calls);
-  struct node *n = node_new(host_idx, pki, text);
-  tell_workers(n, host_idx + 1, workers);
+struct node *node_new_director(uint32_t host_idx, const struct node_plan *plan) {
+  struct settings s = { 0 };
+  make_room(&s, plan);
+  settings_put(&s, "director.enabled=true");
+  settings_put(&s, "director.routes=[{ method: \"%s\", max_in_flight: %u }]",
+               plan->builtin ? NODE_BUILTIN : "Shop.*", 12000 + plan->calls);
+  struct node *n = node_new(host_idx, plan, &s);
+  tell_workers(n, host_idx + 1, plan);
   return n;
 }
 

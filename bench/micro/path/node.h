@@ -6,10 +6,12 @@
 
 #include "bench/micro/attachment.h"
 #include "bench/micro/path/lan.h"
+#include "bench/micro/path/settings.h"
 #include "dataplane/lcore.h"
 #include "harness/pki.h"
 
-#define NODE_METHOD "Shop.echo"
+#define NODE_METHOD  "Shop.echo" /* of the applications */
+#define NODE_BUILTIN "echo"
 
 /* Simulated time that a turn takes, and that each of its frames adds. */
 #define NODE_TURN_NS UINT64_C(2000)
@@ -31,16 +33,28 @@ struct node {
 
   /* Of a worker. */
   struct attachment attachment;
-  struct rpcnet_app *app; /* echoes NODE_METHOD */
+  struct rpcnet_app *app; /* echoes NODE_METHOD; NULL if the method is built in */
   bool app_has_worked;    /* in its last turn */
 };
 
-/* A worker with an attached application. */
-struct node *node_new_worker(uint32_t host_idx, const struct pki *pki);
+/* What all nodes of a run have in common. */
+struct node_plan {
+  const struct pki *pki;
+  bool builtin;             /* the clients call NODE_BUILTIN, and no application attaches */
+  uint32_t clients, calls;  /* the node that the clients call has room for these, and open calls */
+  uint32_t workers;         /* behind a director */
+  struct settings settings; /* they override those of a node's role */
+};
 
-/* A director with room for these clients and open calls. Its workers are on the next hosts. */
-struct node *node_new_director(uint32_t host_idx, const struct pki *pki, uint32_t workers,
-                               uint32_t clients, uint32_t calls);
+static inline const char *node_method(const struct node_plan *plan) {
+  return plan->builtin ? NODE_BUILTIN : NODE_METHOD;
+}
+
+/* A worker. If the plan has no workers behind a director, the clients call this one. */
+struct node *node_new_worker(uint32_t host_idx, const struct node_plan *plan);
+
+/* A director. Its workers are on the next hosts. */
+struct node *node_new_director(uint32_t host_idx, const struct node_plan *plan);
 
 /* Whether the lcore has something to do now. */
 bool node_is_due(const struct node_lcore *l);
