@@ -99,6 +99,8 @@ PROGRAMS = {
     "rpcnet-gateway": f"{BUILD}/gateway/rpcnet-gateway",
     "rpcnet-attach": f"{BUILD}/attach/rpcnet-attach",
     "rpcnet-certs": "tools/certs",
+    "rpcnet-cluster": "tools/cluster",
+    "cluster-install": "tools/lib/cluster-install",
 }
 REFUSAL = re.compile(r"(unrecognized|invalid|unknown) option|is not an option|there is no (command|option)|is not a mode|"
                      r"requires an argument|doesn't allow an argument|is ambiguous")
@@ -132,7 +134,7 @@ def takes_line(name):
     """No probe does any work: it ends with --help, lacks an operand, or has too many."""
     program, *words = name.replace("VALUE", "1").split()
     path, has_option = PROGRAMS[program], any(word.startswith("-") for word in words)
-    if program == "rpcnet-certs":
+    if program in ("rpcnet-certs", "rpcnet-cluster", "cluster-install"):
         return subprocess.run([path, *words, "--help"], capture_output=True, check=False).returncode == 0
     if program == "rpcnetctl" and len(words) == 2 and not has_option:
         return " ".join(words) in ctl_forms(said(path, "help", words[0]))

@@ -12,6 +12,7 @@
     <elf-symbol name='the_rpcnet_app_close' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_concurrency' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_describe' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='the_rpcnet_app_drain' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_error' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_fd' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_app_idempotent' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -43,6 +44,7 @@
     <elf-symbol name='the_rpcnet_call_left_ns' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_metadata' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_method' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='the_rpcnet_call_occupy' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_on_cancel' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_parent' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_call_reply' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -71,6 +73,7 @@
     <elf-symbol name='the_rpcnet_client_open' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_client_process' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_client_readmit' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='the_rpcnet_client_reconnect' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_client_servers' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_client_start' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_client_start_with' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -152,6 +155,7 @@
     <elf-symbol name='the_rpcnet_str_is' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_close' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_end' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='the_rpcnet_stream_has_slot' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_memory' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_metadata' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='the_rpcnet_stream_next' size='8' type='object-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -497,7 +501,7 @@
         <var-decl name='len' type-id='b59d7dce' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='rpcnet_call_options' is-struct='yes' visibility='default' size-in-bits='832' id='57ca8905'>
+    <class-decl name='rpcnet_call_options' is-struct='yes' visibility='default' size-in-bits='896' id='57ca8905'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='size' type-id='8f92235e' visibility='default'/>
       </data-member>
@@ -539,6 +543,9 @@
       </data-member>
       <data-member access='public' layout-offset-in-bits='768'>
         <var-decl name='admit' type-id='de5be0c0' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='832'>
+        <var-decl name='limit_ms' type-id='9c313c2d' visibility='default'/>
       </data-member>
     </class-decl>
     <class-decl name='rpcnet_choice' is-struct='yes' visibility='default' size-in-bits='256' id='e233f063'>
@@ -1253,6 +1260,7 @@
     <pointer-type-def type-id='baa68154' size-in-bits='64' id='11c05bbd'/>
     <pointer-type-def type-id='c48ee783' size-in-bits='64' id='687b11b2'/>
     <pointer-type-def type-id='5ad7dcef' size-in-bits='64' id='e8b523a4'/>
+    <pointer-type-def type-id='21696946' size-in-bits='64' id='05fe1bc7'/>
     <pointer-type-def type-id='028bf03c' size-in-bits='64' id='66973fd7'/>
     <pointer-type-def type-id='42e5a393' size-in-bits='64' id='bdba931a'/>
     <pointer-type-def type-id='202a52c4' size-in-bits='64' id='7353558f'/>
@@ -1455,6 +1463,7 @@
     <var-decl name='the_rpcnet_app_close' type-id='65c64769' mangled-name='the_rpcnet_app_close' visibility='default' elf-symbol-id='the_rpcnet_app_close'/>
     <var-decl name='the_rpcnet_app_concurrency' type-id='d8f2dc5e' mangled-name='the_rpcnet_app_concurrency' visibility='default' elf-symbol-id='the_rpcnet_app_concurrency'/>
     <var-decl name='the_rpcnet_app_describe' type-id='fe225f06' mangled-name='the_rpcnet_app_describe' visibility='default' elf-symbol-id='the_rpcnet_app_describe'/>
+    <var-decl name='the_rpcnet_app_drain' type-id='65c64769' mangled-name='the_rpcnet_app_drain' visibility='default' elf-symbol-id='the_rpcnet_app_drain'/>
     <var-decl name='the_rpcnet_app_error' type-id='3166ff7b' mangled-name='the_rpcnet_app_error' visibility='default' elf-symbol-id='the_rpcnet_app_error'/>
     <var-decl name='the_rpcnet_app_fd' type-id='7d0bab66' mangled-name='the_rpcnet_app_fd' visibility='default' elf-symbol-id='the_rpcnet_app_fd'/>
     <var-decl name='the_rpcnet_app_idempotent' type-id='0c0ab278' mangled-name='the_rpcnet_app_idempotent' visibility='default' elf-symbol-id='the_rpcnet_app_idempotent'/>
@@ -1486,6 +1495,7 @@
     <var-decl name='the_rpcnet_call_left_ns' type-id='03c77438' mangled-name='the_rpcnet_call_left_ns' visibility='default' elf-symbol-id='the_rpcnet_call_left_ns'/>
     <var-decl name='the_rpcnet_call_metadata' type-id='638a6ba4' mangled-name='the_rpcnet_call_metadata' visibility='default' elf-symbol-id='the_rpcnet_call_metadata'/>
     <var-decl name='the_rpcnet_call_method' type-id='cf2c9ed2' mangled-name='the_rpcnet_call_method' visibility='default' elf-symbol-id='the_rpcnet_call_method'/>
+    <var-decl name='the_rpcnet_call_occupy' type-id='05fe1bc7' mangled-name='the_rpcnet_call_occupy' visibility='default' elf-symbol-id='the_rpcnet_call_occupy'/>
     <var-decl name='the_rpcnet_call_on_cancel' type-id='626439f3' mangled-name='the_rpcnet_call_on_cancel' visibility='default' elf-symbol-id='the_rpcnet_call_on_cancel'/>
     <var-decl name='the_rpcnet_call_parent' type-id='514401f8' mangled-name='the_rpcnet_call_parent' visibility='default' elf-symbol-id='the_rpcnet_call_parent'/>
     <var-decl name='the_rpcnet_call_reply' type-id='c16dad68' mangled-name='the_rpcnet_call_reply' visibility='default' elf-symbol-id='the_rpcnet_call_reply'/>
@@ -1514,6 +1524,7 @@
     <var-decl name='the_rpcnet_client_open' type-id='aa700dbe' mangled-name='the_rpcnet_client_open' visibility='default' elf-symbol-id='the_rpcnet_client_open'/>
     <var-decl name='the_rpcnet_client_process' type-id='bdba931a' mangled-name='the_rpcnet_client_process' visibility='default' elf-symbol-id='the_rpcnet_client_process'/>
     <var-decl name='the_rpcnet_client_readmit' type-id='b0f60297' mangled-name='the_rpcnet_client_readmit' visibility='default' elf-symbol-id='the_rpcnet_client_readmit'/>
+    <var-decl name='the_rpcnet_client_reconnect' type-id='b0f60297' mangled-name='the_rpcnet_client_reconnect' visibility='default' elf-symbol-id='the_rpcnet_client_reconnect'/>
     <var-decl name='the_rpcnet_client_servers' type-id='f8fefa6b' mangled-name='the_rpcnet_client_servers' visibility='default' elf-symbol-id='the_rpcnet_client_servers'/>
     <var-decl name='the_rpcnet_client_start' type-id='20fbced6' mangled-name='the_rpcnet_client_start' visibility='default' elf-symbol-id='the_rpcnet_client_start'/>
     <var-decl name='the_rpcnet_client_start_with' type-id='fbaf928d' mangled-name='the_rpcnet_client_start_with' visibility='default' elf-symbol-id='the_rpcnet_client_start_with'/>
@@ -1595,6 +1606,7 @@
     <var-decl name='the_rpcnet_str_is' type-id='0cc0c7bf' mangled-name='the_rpcnet_str_is' visibility='default' elf-symbol-id='the_rpcnet_str_is'/>
     <var-decl name='the_rpcnet_stream_close' type-id='331004c4' mangled-name='the_rpcnet_stream_close' visibility='default' elf-symbol-id='the_rpcnet_stream_close'/>
     <var-decl name='the_rpcnet_stream_end' type-id='4a6cf9ed' mangled-name='the_rpcnet_stream_end' visibility='default' elf-symbol-id='the_rpcnet_stream_end'/>
+    <var-decl name='the_rpcnet_stream_has_slot' type-id='4a6cf9ed' mangled-name='the_rpcnet_stream_has_slot' visibility='default' elf-symbol-id='the_rpcnet_stream_has_slot'/>
     <var-decl name='the_rpcnet_stream_memory' type-id='9f06968c' mangled-name='the_rpcnet_stream_memory' visibility='default' elf-symbol-id='the_rpcnet_stream_memory'/>
     <var-decl name='the_rpcnet_stream_metadata' type-id='ff25e9c9' mangled-name='the_rpcnet_stream_metadata' visibility='default' elf-symbol-id='the_rpcnet_stream_metadata'/>
     <var-decl name='the_rpcnet_stream_next' type-id='ff25e9c9' mangled-name='the_rpcnet_stream_next' visibility='default' elf-symbol-id='the_rpcnet_stream_next'/>
@@ -1865,6 +1877,11 @@
       <parameter type-id='e3d58a3e'/>
       <parameter type-id='a9fcda84'/>
       <parameter type-id='eaa32e2f'/>
+      <return type-id='95e97e5e'/>
+    </function-type>
+    <function-type size-in-bits='64' id='21696946'>
+      <parameter type-id='e3d58a3e'/>
+      <parameter type-id='8f92235e'/>
       <return type-id='95e97e5e'/>
     </function-type>
     <function-type size-in-bits='64' id='028bf03c'>
