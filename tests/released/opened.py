@@ -1,5 +1,5 @@
 """The stored files that only whole programs open: a node of `rpcnetd --dev` starts among the files that a release has left,
-and serves Python code that a release has generated."""
+and serves Python code that a release has generated. cluster_directory.py opens the directory of rpcnet-cluster."""
 
 import os
 import shutil
@@ -8,6 +8,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+from cluster_directory import cluster_directory
 from nodes import BUILD, PATIENCE_S, World, check, run, until
 from python_site import Program, be_alone, dev_node, use_package
 
@@ -76,3 +77,4 @@ def open_stored() -> None:
     with tempfile.TemporaryDirectory() as work:
         be_alone(work)
         dev_files(work)
+        cluster_directory(STORED / "cluster-1.txt", work)
