@@ -1,5 +1,5 @@
 project('rpcnet', 'c',
-  version: '0.1.3', # tests/tidy/versions.py lists the copies that other formats need
+  version: '0.1.4', # tests/tidy/versions.py lists the copies that other formats need
   meson_version: '>=1.5',
   default_options: [
     'c_std=gnu17',

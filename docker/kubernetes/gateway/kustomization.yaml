@@ -13,7 +13,7 @@ namespace: rpcnet
 images:
   - name: rpcnet
     newName: example.org/rpcnet # where you have pushed the image of tools/image
-    newTag: 0.1.3
+    newTag: 0.1.4
 
 resources:
   - gateway.yaml

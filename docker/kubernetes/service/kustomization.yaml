@@ -10,7 +10,7 @@ resources:
 images:
   - name: service
     newName: example.org/service # your program, in any language, with its library of rpcnet
-    newTag: 0.1.3
+    newTag: 0.1.4
 
 patches:
   - path: workers.yaml
