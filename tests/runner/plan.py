@@ -283,6 +283,7 @@ LONG_PROGRAMS = [
     "tests/interop/udp.py --long",
     "tests/interop/versions.py",
     "tests/system/mixed_versions.py --release last",
+    "tests/system/mixed_versions.py --release 15bed69f",
     "tests/system/mixed_versions.py",
     "tests/system/mixed_versions.py --92b97d6",
     "tests/interop/rolling.py",

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The test of a bad day, with real processes and default settings. tests/sim/bad_day_referee draws the users and the trouble
 of a seed, and compares the results with those of its oracle. A seed takes about 80 s. In every fourth one, the first
-worker and its Python package are of the last release.
+worker and its Python package are of the release 15bed69f.
 
 example: tests/system/bad_day.py --seed 1 --seeds 20 --jobs 3
 """
@@ -129,7 +129,7 @@ class Day(Fleet):
 def play(world, seed):
     path, referee, is_mixed = Path(world.work, "day"), f"{world.build}/tests/sim/bad_day_referee", seed % 4 == 0
     path.write_text(run(referee, "draw", seed), encoding="utf-8")
-    with Day(world, path, run("tests/released/build", "last").split()[-1] if is_mixed else None) as day:
+    with Day(world, path, run("tests/released/build", "15bed69f").split()[-1] if is_mixed else None) as day:
         day.play()
         judged = subprocess.run([referee, "judge-mixed" if is_mixed else "judge", str(seed)], input="".join(day.tries()), capture_output=True, text=True, check=False)
         check(judged.returncode == 0, judged.stdout + judged.stderr)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """usage: tests/system/many_lcores.py [--long] [CASE...]
 
-Nodes with many sleeping lcores act as one node. --long: the cases with 64 lcores, and with the last release's library.
+Nodes with many sleeping lcores act as one node. --long: the cases with 64 lcores, and with the library of 15bed69f.
 
 Prints "ok NAME" or "not ok NAME: why" lines.
 
@@ -232,8 +232,8 @@ def the_bench_reaches_all_64_lcores_from_a_port(world):
 
 
 @long_case
-def the_last_release_attaches_to_32_lcores_and_is_told_of_more(world):
-    build = subprocess.run(["tests/released/build", "last"], capture_output=True, text=True, check=True).stdout.split()[-1]
+def the_library_of_15bed69f_attaches_to_32_lcores_and_is_told_of_more(world):
+    build = subprocess.run(["tests/released/build", "15bed69f"], capture_output=True, text=True, check=True).stdout.split()[-1]
     library = Path(build, "sdk/app/librpcnet-app.so").resolve()
     if not library.exists():
         subprocess.run(["ninja", "-C", build, f"sdk/app/{library.name}"], capture_output=True, check=True)

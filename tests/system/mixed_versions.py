@@ -132,7 +132,8 @@ def mix(name: str, director_version: str, pairs: list[tuple[str, str]], **route:
 
 @case
 def marked_jobs_pass_full_and_older_workers(fleet: Fleet) -> None:
-    """A client of two directors sends the mark. A full worker turns its call back, and the next worker does not know marks."""
+    """A client of two directors sends the mark. A full worker turns its call back, and the next worker is of the release.
+    Up to 15bed69f, that worker does not know marks."""
     jobs, place = programs(fleet.world), fleet.world.place()
     fleet.routes[0]["strategy"] = "round_robin"
     fleet.add_director(), fleet.add_director()
