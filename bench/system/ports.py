@@ -8,7 +8,7 @@ import sys
 import threading
 import time
 
-from servers import Node, counters
+from servers import Node, counters, run
 
 CLIENT = "rnvsc"  # the generator's network namespace
 ADDRESS = "198.51.100.1"  # the receiver's
@@ -112,11 +112,19 @@ class Receiver(Node):
     """The far end, with the cores from 0 on. Programs take turns there: testpmd, our port alone
     (ours), a node."""
     link = program = None
+    has_veth = False
 
     def port(self):
         return self.link.keys
 
+    def join(self, index):
+        super().join(index)
+        self.has_veth = True
+
     def begin(self, name):
+        # A veth passes joined datagrams as one frame, which the generator would count once. A wire carries each alone.
+        if self.has_veth:
+            run("ip", "netns", "exec", self.netns, "ethtool", "--offload", self.dev, "tx-udp-segmentation", "on" if name == "node" else "off")
         if name == "node":
             self.sections = {"memory": {"hugepages": True} if self.link.driver == "nic" else None}
             self.start()
