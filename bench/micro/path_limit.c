@@ -198,6 +198,7 @@ struct options {
   struct node_plan plan;
   uint32_t lcores;
   double loss_percent, every_s;
+  bool cue;
   struct rounds_list bytes, bursts;
 };
 
@@ -259,7 +260,7 @@ static void measure(struct path *p, const struct options *o, struct load load, s
   out->after = quic_stats_of(p->front);
 }
 
-/* The front node's metrics that are not 0: counters for all rounds, and gauges at their end. */
+/* The front node's metrics: counters for all rounds, and gauges at their end. */
 static void print_quic_stats(const struct result *r) {
   enum { GAUGE, COUNTER };
   const struct {
@@ -270,14 +271,9 @@ static void print_quic_stats(const struct result *r) {
 #include "schema/metrics/quic.def"
 #undef RN_METRIC
   };
-  const char *separator = "";
   printf(", \"quic\": {");
-  for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
-    if (all[i].value == 0)
-      continue;
-    printf("%s\"%s\": %" PRIu64, separator, all[i].name, all[i].value);
-    separator = ", ";
-  }
+  for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+    printf("%s\"%s\": %" PRIu64, i > 0 ? ", " : "", all[i].name, all[i].value);
   printf("}");
 }
 
@@ -310,6 +306,22 @@ static void print_row(const struct options *o, struct load load, struct result *
     printf(" %14.1f", rounds_median(r->ns[s], o->r.rounds));
   printf(" %10.2f %10.2f\n", (double)r->received / (double)r->calls,
          (double)r->sent / (double)r->calls);
+}
+
+static void measure_all(struct path *p, const struct options *o) {
+  static struct result result;
+  for (int i = 0; i < o->r.count * o->bytes.count * o->bursts.count; i++) {
+    const struct load load = { .outstanding =
+                                   o->r.outstanding[i / o->bursts.count / o->bytes.count],
+                               .bytes = o->bytes.values[i / o->bursts.count % o->bytes.count],
+                               .burst = o->bursts.values[i % o->bursts.count] };
+    measure(p, o, load, &result);
+    (o->r.json ? print_json : print_row)(o, load, &result, i == 0);
+    fflush(stdout);
+  }
+  if (o->r.json)
+    printf("\n]\n");
+  fflush(stdout);
 }
 
 /* ---- the command line ---- */
@@ -350,6 +362,9 @@ static error_t parse(int key, char *arg, struct argp_state *state) {
     return 0;
   case 'e':
     o->plan.builtin = true;
+    return 0;
+  case 'q':
+    o->cue = true;
     return 0;
   case 'o':
     o->loss_percent = fraction(state, "--loss", arg, 0, 20);
@@ -394,6 +409,8 @@ int main(int argc, char **argv) {
     { "every", 'y', "S", 0, "each client calls only every S simulated seconds, and rests between",
       0 },
     { "set", 't', "SECTION.KEY=YAML", 0, "a key of all nodes' configuration; may be repeated", 0 },
+    { "cue", 'q', NULL, 0,
+      "measure all loads again for each line of input, to take turns with another program", 0 },
     { "lcores", 'l', "N", 0, "of the director and of each worker (default 1)", 0 },
     { "bytes", 'b', "N", 0, "of params and of answer (default 32); may be repeated", 0 },
     { "burst", 'u', "N", 0, "most frames in a turn of the director (default 64); may be repeated",
@@ -413,22 +430,17 @@ int main(int argc, char **argv) {
            "example: path_limit --clients 1000 --workers 0 --every 5 --set lcores.idle=spin",
     .children = children
   };
-  static struct result result;
   static struct options o = { .plan = { .clients = 120, .workers = 10 }, .lcores = 1 };
   argp_parse(&argp, argc, argv, 0, NULL, &o);
   rn_log_init("path_limit", RN_LOG_WARN);
   struct path *p = path_new(&o.plan, o.lcores);
   lan_lose(o.loss_percent / 100);
   p->clients->every_ns = (uint64_t)(o.every_s * RN_NS_PER_S);
-  for (int i = 0; i < o.r.count * o.bytes.count * o.bursts.count; i++) {
-    const struct load load = { .outstanding = o.r.outstanding[i / o.bursts.count / o.bytes.count],
-                               .bytes = o.bytes.values[i / o.bursts.count % o.bytes.count],
-                               .burst = o.bursts.values[i % o.bursts.count] };
-    measure(p, &o, load, &result);
-    (o.r.json ? print_json : print_row)(&o, load, &result, i == 0);
-    fflush(stdout);
+  if (!o.cue)
+    measure_all(p, &o);
+  for (int c; o.cue && (c = getchar()) != EOF;) {
+    if (c == '\n')
+      measure_all(p, &o);
   }
-  if (o.r.json)
-    printf("\n]\n");
   return 0;
 }
