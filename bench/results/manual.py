@@ -1,4 +1,5 @@
 """docs/benchmarks.md: what the stored results say about each use. tables.md has all their figures."""
+import packet_tables
 from figures import markdown
 from layout import MADE_BY, link
 from sizing import BUSY_KIB, IDLE_KIB, MIXED_KIB
@@ -6,7 +7,7 @@ from stored import CRATE, MEMORY, Run, further_busy_bytes, octets
 from summary import (AT_RATE, AT_SATURATION, ATTACHED, BULK_TAIL, GATEWAY_LARGE, GATEWAY_SMALL, HANDSHAKES, LIGHT_TAIL, NO_RESULT, PATH_CROWD, PATH_LARGE, PATH_SMALL, PYTHON,
                      SHARE, TITLES, TUNED, Results, Row, guide_cells, latency_plot, rate_cells, whole_path)
 from table_page import GUIDE, INFERRED
-from targets import ANCHORS, BULK, BULK_CLIENTS, CROWD, HANDSHAKING, KILO, LONE, OFFERED, WHOLE_GUIDE
+from targets import ANCHORS, BASELINE, BULK, BULK_CLIENTS, CROWD, HANDSHAKING, KILO, LONE, OFFERED, WHOLE_GUIDE
 
 TABLES = "../bench/results/tables.md"
 DIRECT, STREAMS, JOBS, SERVICERS = "Direct calls to an application", "Streams on long and lossy links", "Slow handlers under overload", "Gateway with Python servicers"
@@ -53,6 +54,26 @@ A **ratio** is rpcnet's figure divided by that of the best peer, in that peer's 
 so it can differ from the quotient of the medians. Its lowest and highest values are in parentheses. If that range includes 1, the two are **level**. {AT_SATURATION}
 
 Ratios depend on the machine, and can halve or double on other hardware. So compare figures only within a row, and [measure your own nodes](operations/tune.md#load-tests)."""
+
+
+def packet_rate(_: Results) -> str:
+    run = packet_tables.stored()
+    return f"""## The packet rate of one lcore
+
+This is what a call costs {full(packet_tables.VIRTIO, "a node on virtio")}, without the kernel. **Busy time** leaves out the time in which the node polls. \
+A forwarded call counts the director alone, and an application counts together with its node. Calls of 100 KB come from one client.
+
+The **limit** is {full("The limit of a packet", "the time of the cipher and of DPDK's testpmd")} for the packets of a call. \
+The last two columns show the calls of a busy second as a multiple of those of commit {BASELINE}, on virtio and {full(packet_tables.IN_MEMORY, "without any driver")}.
+
+{packet_tables.limit_table(run)}
+
+### Drivers
+
+The same node answers with its built-in echo {full(packet_tables.BY_DRIVER, "on each driver")}. Gbit count the payload in one direction. \
+[Drivers](operations/drivers.md#which-driver-suits-which-load) says which one suits which load.
+
+{packet_tables.driver_table(run)}"""
 
 
 def native_calls(r: Results) -> str:
@@ -204,7 +225,10 @@ These rows show the resident memory of all server processes.
 
 ### The memory of a connection
 
-A connection's memory depends on what it does. An idle connection is [packed](internals/architecture.md) after a few seconds, and then takes least. \
+A connection's memory depends on {full(packet_tables.CONNECTIONS, "what it does")}. An idle connection takes least once it is [packed](internals/architecture.md).
+
+{packet_tables.state_table(packet_tables.stored())}
+
 With one small call in flight, {full("Many clients", "each further connection")} adds {octets(further) if further else NO_RESULT} of resident memory. \
 Of that, about {r.value("Many clients", "10,000", "node", "heap_bytes_each")} is the connection's own state, which counts against `limits.connection_heap`.
 
@@ -228,7 +252,7 @@ The full tables also have {full("Large clusters, simulated", "the CPU time of go
 
 def page(run: Run) -> str:
     results = Results(run)
-    sections = "\n\n".join(part(results) for part in (shortfalls, method, native_calls, path, latency, jobs, python, gateway, attached, handshakes, memory, gossip))
+    sections = "\n\n".join(part(results) for part in (shortfalls, method, packet_rate, native_calls, path, latency, jobs, python, gateway, attached, handshakes, memory, gossip))
     return f"""# Benchmarks
 
 {MADE_BY}

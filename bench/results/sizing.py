@@ -2,6 +2,8 @@
 from math import ceil
 
 from figures import count, markdown
+from packet_loads import CASES
+from packet_tables import BUSY, or_no_result
 from run_tables import STAGES
 from stored import PER_CPU, Run, median
 from targets import BULK, CROWD, KILO
@@ -22,10 +24,7 @@ PEAK_PER_S, WORKER_PER_S, ASSUMED_PER_S, CLIENTS, RESPONSE_S = 200_000, 2000, 30
 USED_PCT = 70
 BUSY_KIB, IDLE_KIB, MIXED_KIB = 45, 4, 12  # of limits.connection_heap for a connection, as the help of that key says
 LINK_GBIT = (10, 25, 100)
-LINK_LOADS = (("1 KB, 1,000 clients", "1000x1, 1 KB", 1000), ("1 KB, one client", KILO, 1000), ("10 KB, one client", "1x16, 10 KB", 10_000), ("100 KB, one client", BULK, 100_000))
-# For each role: its stages, and how many payloads of a call pass its port in each direction.
-ROLES = {"director": (("director_us",), 2), "worker with application": (("worker_us", "application_us"), 1)}
-MTUS = {"node": 1500, "jumbo": 9000}
+BYPASSED_LOADS = ("forwarded", "forwarded-crowd", "forwarded-1k", "forwarded-100k", "forwarded-jumbo", "app", "app-64", "app-1k", "app-100k", "app-jumbo")
 
 
 def costs(run: Run) -> str:
@@ -68,7 +67,7 @@ Then check the limits, which hold for each lcore. Divide the load by the lcores 
 def block(run: Run) -> str:
     return f"""{costs(run)}
 
-The times are CPU time for one call, whose request and response each have the given size. They are medians of [the benchmark of the whole path](../../bench/results/tables.md#whole-path), \
+The times are CPU time for one call, whose request and response each have the given size. They are medians of [the benchmark of the whole path](../../bench/results/tables.md#whole-path) on `af_packet`, \
 with commit {run['commit']} on {run['cpu']}. The benchmark's application only returns the request, so add the time of your handler.{further_costs(run)}
 
 The lcores that you need are the peak load, divided by {USED_PCT} % of the last column. Spread them over at least three directors, and add one director, so that the others can \
@@ -80,25 +79,27 @@ Leave room above these figures, because clients do not spread evenly.
 """
 
 
-def link_section(run: Run) -> str:
-    part = "bypassed" if "bypassed" in run["medians"] else "path"
+def link_section(packets: Run) -> str:
+    """packets: the results of bench/packet-rate."""
+    def row(name: str) -> list[str]:
+        case, call_us = CASES[name], median(packets, "virtio", name, "node", BUSY.key)
+        if call_us is None:
+            return [case.title, "-"]
+        bits = 8 * case.load.payload * (2 if case.workers else 1)  # of a call, in each direction of the port
+        cores = " / ".join(str(ceil(1000 * gbit * call_us / bits)) for gbit in LINK_GBIT) if case.load.payload >= 1000 else "-"
+        return [case.title, BUSY.show(call_us), count(1e6 / call_us), cores]
 
-    def cores(case: str, size: int, who: str, role: str) -> str:
-        stages, payloads = ROLES[role]
-        call_us = sum(median(run, part, case, who, stage) or 0 for stage in stages)
-        return " / ".join(str(ceil(1000 * gbit * call_us / (8 * size * payloads))) for gbit in LINK_GBIT) if call_us else "not measured"
-
-    table = markdown(["calls", *(f"{role}, MTU {mtu}" for mtu in MTUS.values() for role in ROLES)],
-                     [[title, *(cores(case, size, who, role) for who in MTUS for role in ROLES)] for title, case, size in LINK_LOADS])
-    source = ("[on virtio](../../bench/results/tables.md#whole-path-with-the-kernel-bypassed), with the kernel bypassed. "
-              "That time includes polling while a node waits for the others, so a saturated node may need fewer." if part == "bypassed" else
-              "[above](#size-a-cluster), which was measured over veth pairs. The cost with the kernel bypassed or at MTU 9000 is not yet measured, so plan with the columns for 1500.")
+    forwarded_us = median(packets, "virtio", "forwarded", "node", BUSY.key)
+    lcores = f" By the first row, the {PEAK_PER_S:,} calls a second of the example need {ceil(PEAK_PER_S * forwarded_us / 1e4 / USED_PCT)} of a director's lcores." if forwarded_us else ""
+    table = or_no_result(["load", "busy time for a call", "calls per busy second", f"cores for {' / '.join(map(str, LINK_GBIT))} Gbit/s"], list(map(row, BYPASSED_LOADS)))
     return f"""## Cores for a link
 
-Each cell has the cores that fill {" / ".join(map(str, LINK_GBIT))} Gbit/s with payload in both directions. **They are computed, and not run on hardware.** \
-They follow from the CPU time of a call {source}
+With the kernel bypassed, a call costs far less. These are [the costs on virtio](../benchmarks.md#the-packet-rate-of-one-lcore), of a director or of a worker with its application.{lcores} \
+[The table of drivers](../benchmarks.md#drivers) shows what other drivers give.
 
 {table}
 
-A director's port carries each request and response twice, so it is full at half as many calls as a worker's. The figures have no reserve, and no time for your handler. On a virtual machine they can differ by a factor of two between runs.
+The last column has the cores that fill a link with payload in both directions. **They are computed, and not run on hardware.** \
+A director's port carries each request and response twice, so it is full at half as many calls as a worker's. The figures have no reserve, and no time for your handler. \
+On a virtual machine they can differ by a factor of two between runs.
 """

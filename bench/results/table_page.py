@@ -3,6 +3,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 import further_tables
+import packet_tables
 import run_tables
 from figures import count, markdown, spread, was_idle
 from layout import MADE_BY, link, listed, loss_table, section
@@ -16,12 +17,13 @@ INFERRED = ("The guide's case study has ten workers, 1,000 clients and 180,000 c
 
 def tables(run: Run) -> list[Table]:
     """The earlier build is no peer."""
-    return [*(replace(table, peers={who: name for who, name in table.peers.items() if who not in EARLIER}) for table in run_tables.tables(run)), *further_tables.tables()]
+    return [*(replace(table, peers={who: name for who, name in table.peers.items() if who not in EARLIER}) for table in run_tables.tables(run)), *packet_tables.tables(packet_tables.stored()),
+            *further_tables.tables()]
 
 
 def further_runs() -> dict[str, Run]:
     """The results other than those of the default run, by their command."""
-    files = {**{part.file: part.command for part in further_tables.OWN_PARTS}, "jobs.json": "bench/overload", "hang-up.json": "bench/overload --hang-up",
+    files = {packet_tables.FILE: packet_tables.COMMAND, **{part.file: part.command for part in further_tables.OWN_PARTS}, "jobs.json": "bench/overload", "hang-up.json": "bench/overload --hang-up",
              "attach.json": "bench/attach", "embeddings.json": "bench/embeddings", "ports.json": "bench/ports", "simulations.json": "bench/results/remake simulations"}
     return {command: read(name) for name, command in files.items() if (HERE / name).exists()}
 

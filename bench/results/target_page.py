@@ -6,13 +6,15 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import further_tables
+import packet_tables
 import run_tables
 from figures import markdown, spread
 from further_tables import OWN_PARTS
 from layout import MADE_BY, link, listed, section
 from profiles import profile_table
 from stored import EARLIER, HERE, Run, read
-from targets import BASELINE, LIBRARY_TARGETS, targets, times
+from summary import GATEWAY_LARGE, HANDSHAKES, Results
+from targets import BASELINE, LIBRARY_TARGETS, PACKET_TARGETS, targets, times
 
 CONTEXT_MOST_PCT = 20  # the target for the cost of a full context
 
@@ -25,54 +27,23 @@ class Note(NamedTuple):
 
 
 NOTES = (
-    Note("Gateway with large calls", ("bench/run --only gateway gateway at 100 KB",),
-         "No lever is known. Each byte passes a cipher three times as often as in a server of gRPC. Most of the time goes to the kernel, the ciphers and copies."),
     Note("Gateway with a slow client", tuple(f"bench/run --only gateway gateway{tick}, node and a C service, 64 small calls at a time from the client" for tick in ("", " with --tick 1ms")),
          "The client of gRPC C++ takes more time for a call than the servers, so its calls arrive a few at a time. Each such group wakes gateway, node and service in turn, "
          "which costs about as much as a lone call. The kernel then takes the largest share of the servers' time. "
          "While the servers keep their core busy, a cheaper wake only makes the groups smaller. So the lever is to wait for larger groups, which `--tick` does. It delays calls, so it is off by default."),
-    Note("Direct calls of 32 B", ("bench/run --only payloads direct echo, 32 B",),
-         "The rounds of each build differ by a factor of two, which is far more than the builds do. "
-         "The kernel takes a third of the node's time, `steady_read` 14 % and `rn_call_reply` 7 %. No further lever is known, and none was tried for this load."),
-    Note("Direct calls of 1 KB", ("bench/run --only payloads direct echo, 1 KB",),
-         "The node waits for its client during much of this load, and its polling counts as CPU time. So the rounds differ far more than the two builds do. "
-         "The kernel and the entry to system calls take over half of the node's time, and no function of ours more than 5 %. "
-         "No further lever is known. Runs of packets and long send buffers serve only larger messages, and batches and the prefetch of connections only directors or many clients."),
-    Note("The tail of the whole path", ("bench/run --only rate",),
-         "A trace of the scheduler shows what delays the slowest calls on a virtual machine: slices of milliseconds in which a thread gets no timer interrupt, "
-         "because the hypervisor has paused its core, and threads of the kernel. The workers do not poll at 2,000 calls a second. "
-         "A machine whose pauses exceed the bound cannot show this target. A further yield to an application that shares an lcore's core was tried, and gained nothing."),
-    Note("The whole path beside large calls", ("bench/run --only path_beside",),
-         "Worker, application and both clients share one core, and the bounds of an lcore do not limit the other processes. "
-         "Four levers were tried: no queues of received datagrams, no bounds at all, "
-         "and 32 KiB or 64 KiB of bulk in flight. No lever changed the p99 by more than identical programs differ, and 32 KiB cost a tenth of the bulk rate. "
-         "The kernel takes about 40 % of the time of director and worker, mostly to clear and copy pages for sends. "
-         "AES-GCM takes a fifth to a quarter, and the queue of heavy work 1 %."),
-    Note("The cost of the whole path", ("bench/run --only path whole path", "bench/run --only bypassed"),
-         "Under callgrind, director and worker each take 3.5 % more instructions for a small call than the earlier build. "
-         "These are spread over the marks of methods, the call's context and the balancer's record of each method, and no function stands out in the profile. "
-         "Switching off the bounds on heavy work gained nothing. Two starts of the same program differ by as much as the two builds do. "
-         "With 1 KB and the kernel bypassed, AES-GCM takes a fifth of the director's time. On the workers' shared core, the kernel takes 31 % and libc 12 %."),
-    Note("Handshakes", ("bench/run --only handshakes",),
-         "No lever is known. OpenSSL takes the largest share of the lcore's time. Leaving out session tickets saves nothing."),
     Note("Client library", ("bench/run --only client librpcnet, 64",), "Much of the client's time is spent in the kernel."),
     Note("Rust behind a node", ("bench/run --only rust_app",),
          "Node and application share a core, and switch at least twice for each 64 calls."),
-    Note("Datagrams over shared memory", ("bench/ports vhost_user, 64 B", "bench/ports vhost_user, 1,200 B"),
-         "Our port copies each packet, and writes its headers and checksums."),
     Note("Datagrams through the kernel", ("bench/ports af_packet,", "bench/ports af_xdp,"),
          "These are targets of the port alone, which parses each datagram and writes its headers and checksums, where testpmd swaps addresses in place. "
          "With `af_packet`, our port takes less busy time for a datagram than testpmd. No profile was taken, and no lever was tried."),
-    Note("Bounds in absolute time", ("bench/ports vhost_user, 64 calls", "bench/ports vhost_user, 1 call", "bench/run --only client added by the blocking",
-                                     "bench/run --only serialization bincode, decode: time, against the guide"),
-         "These bounds are fixed times and rates, so they depend on the machine. Faster ones have met them. No profile was taken, and no lever was tried."),
     Note("A call's context", ("bench/guard/run",), "Most of the further instructions decrypt the longer request, and read the context."),
 )
 Miss = tuple[str, str, str, str]  # command, what, measured, target
 
 
-def misses(rows: list[dict[str, Any]]) -> list[Miss]:
-    return [(f"bench/run --only {row['part']}", row["what"], row["found"] or "the load failed", row["aim"]) for row in rows if row["met"] in ("missed", "failed")]
+def misses(rows: list[dict[str, Any]], program: str = "bench/run") -> list[Miss]:
+    return [(f"{program} --only {row['part']}", row["what"], row["found"] or "the load failed", row["aim"]) for row in rows if row["met"] in ("missed", "failed")]
 
 
 def misses_of_other_programs() -> Iterator[Miss]:
@@ -148,13 +119,27 @@ def with_baseline_only(run: Run) -> Run:
                         for part, cases in run[key].items()} for key in ("medians", "rounds_of")}
 
 
-def page(run: Run) -> str:
+def losses(run: Run) -> str:
+    results = Results(run)
+    return f"""## Losses without a target
+
+- **Handshakes.** A node makes {results.factor(HANDSHAKES)} as many per CPU second as the Rust crate's server. OpenSSL takes the largest share of the lcore's time. \
+One lever is known: AWS-LC takes 0.4 of OpenSSL's time for a server's TLS handshake. By an estimate, that would not close the whole gap, and rpcnet stays with OpenSSL. Leaving out session tickets saves nothing.
+- **The gateway at 100 KB** answers {results.factor(GATEWAY_LARGE)} as many calls per CPU second as gRPC C++. \
+Each byte passes a cipher three times as often as in a server of gRPC. Most of the time goes to the kernel, the ciphers and copies.
+"""
+
+
+def page(run: Run, packets: Run) -> str:
+    """packets: the results of bench/packet-rate."""
+    of_packets = list(targets(packets["medians"], packets["left_out"], PACKET_TARGETS, packets["rounds_of"]))
     run = with_baseline_only(run)
     rows = list(targets(run["medians"], run["left_out"], rounds=run["rounds_of"]))
     # A ratio has the same digits here as on the other pages.
     of_libraries = [replace(target, show=times) if target.show(1).endswith("x") else target for target in LIBRARY_TARGETS]
     further = list(targets({part.name: part.medians() for part in OWN_PARTS}, (), of_libraries, {part.name: part.rounds() for part in OWN_PARTS}))
-    missed, further_missed = misses(rows), [*misses(further), *misses_of_other_programs()]
+    missed, further_missed = [*misses(of_packets, packet_tables.COMMAND), *misses(rows)], [*misses(further), *misses_of_other_programs()]
+    rows = of_packets + rows
     verdicts = [row["met"] for row in rows]
     counts = [f"{verdicts.count(v)} {v or 'not measured'}" for v in ("met", "missed", "failed", None) if v in verdicts]
     notes = "".join(f"\n### {note.title}\n\n{note.text}\n" for note in NOTES if note in map(note_of, missed + further_missed))
@@ -164,7 +149,7 @@ def page(run: Run) -> str:
 
 This page compares the stored results with the project's own targets. [benchmarks.md](../../docs/benchmarks.md#method) has the method, and [tables.md](tables.md) the figures.
 
-The run of commit {run['commit']} has {len(verdicts)} targets: {listed(counts)}. A target is judged by its median, and the lowest and highest values are in parentheses. A ratio of two servers with equally many rounds is taken within each round; other ratios have the widest spread that the rounds allow. A stretch is a harder bound that is hoped for. For an open target, no way to reach it is known. The earlier build counts only if it is `build/{BASELINE}`, and was built in the same way as rpcnet.
+[The runs](tables.md#runs) of `bench/packet-rate` and `bench/run` have {len(verdicts)} targets: {listed(counts)}. A target is judged by its median, and the lowest and highest values are in parentheses. A ratio of two servers with equally many rounds is taken within each round; other ratios have the widest spread that the rounds allow. A stretch is a harder bound that is hoped for. The earlier build counts only if it is commit {BASELINE}, and was built in the same way as rpcnet.
 
 ## Targets that are missed
 
@@ -174,6 +159,7 @@ The run of commit {run['commit']} has {len(verdicts)} targets: {listed(counts)}.
 
 {met_table(rows)}
 {unmeasured(rows + further)}
+{losses(run)}
 ## Targets of the other runs
 
 These come from [other runs](tables.md#runs), and from the instruction counts of `bench/guard/run`. The following are missed:

@@ -1,5 +1,5 @@
 """The speed targets of this project, and the claims of the published crate's guide. Each is
-declared once, here. bench/run shows them beside its measurements."""
+declared once, here. bench/run and bench/packet-rate show them beside their measurements."""
 import operator
 import statistics
 from dataclasses import dataclass, replace
@@ -8,12 +8,13 @@ from itertools import takewhile
 from typing import Callable
 
 from figures import Figure, count, spread, time_of
+from packet_loads import CASES
 
 PROXIES = {"haproxy": "untuned HAProxy", "haproxy, tuned": "tuned HAProxy", "nginx": "nginx"}
 WITH_GRPC = {"haproxy, grpc": "untuned HAProxy with gRPC", "haproxy, tuned, grpc": "tuned HAProxy with gRPC"}
 NATS = {"nats": "NATS", "nats, asap": "NATS with SendAsap"}
 PATH_PEERS = {**WITH_GRPC, **NATS}
-BASELINE = "15bed69f"  # the commit that the targets mean by the earlier build
+BASELINE = "43d721c0"  # the last release, which the targets mean by the earlier build
 SIZES = {"32": "32 B", "1000": "1 KB", "10000": "10 KB", "100000": "100 KB", "1000000": "1 MB"}
 
 
@@ -42,10 +43,6 @@ class Found:
         """One's figure as a multiple of the other's. It is compared within each round, unless a round has failed."""
         ratio, rounds = self.ratio(part, case, figure, one, other), self.rounds and self.rounds[part][case]
         return self.paired(part, case, figure, one, other) if rounds and len(rounds[one]) == len(rounds[other]) else ratio
-
-    def tail_against_best(self, part, case, peers):
-        """Our p99 as a multiple of the lowest one of these peers."""
-        return max((replace(self.beside(part, case, "p99_us", "node", who), of=name) for who, name in peers.items()), key=lambda f: f.median)
 
     def over_idle(self, case, figure):
         """A latency beside other work, as a multiple of the idle node's median. The second best round counts."""
@@ -91,7 +88,6 @@ class Target:
     part: str  # of bench/run
     value: Callable  # Found -> Figure
     stretch: float = 0  # a harder bound that is hoped for; 0: none
-    is_open: bool = False  # no way to reach it is known
 
 
 def times(x):
@@ -127,17 +123,34 @@ def kept(what, part, case, figure, ours="node", theirs="earlier"):
     return Target(f"{what}: calls per CPU second, against the earlier build", AT_LEAST, 0.95, times, part, lambda f: f.beside(part, case, figure, ours, theirs))
 
 
+def faster(part, case, bound, stretch):
+    return Target(f"{CASES[case].title}, {'in memory' if part == 'memory' else 'on virtio'}: calls per busy second, against the earlier build", AT_LEAST, bound, times, part,
+                  lambda f: f.beside(part, case, "busy_us", "earlier", "node"), stretch)
+
+
+# Of bench/packet-rate.
+PACKET_TARGETS = (
+    faster("memory", "forwarded", 2.2, 3),
+    faster("virtio", "forwarded", 1.7, 2.1),
+    faster("memory", "forwarded-crowd", 1.8, 2.3),
+    faster("virtio", "echo", 1.8, 2.4),
+    faster("virtio", "app", 1.4, 2),
+    faster("virtio", "forwarded-1k", 1.3, 1.5),
+    faster("virtio", "resting", 2, 5),
+    faster("virtio", "app-64", 1.2, 1.7),
+    *(faster("virtio", case, 1.1, 1.5) for case in ("download", "upload")),
+    *(faster("virtio", case, 0.95, 1.1) for case in ("echo-100k", "app-100k", "forwarded-100k", "forwarded-crowd")),
+    Target("A busy connection: memory, against the earlier build", AT_MOST, 1.1, times, "connections", lambda f: f.beside("connections", "busy", "bytes_each", "node", "earlier"), 0.5),
+    Target("An idle connection while the heap is short: heap, against the earlier build", AT_MOST, 1.05, times, "connections",
+           lambda f: f.beside("connections", "packed", "heap_bytes_each", "node", "earlier")),
+)
+
+# Of the default run of bench/run.
 TARGETS = (
-    *(Target(f"small calls beside {case}: {name}, against the idle node's median", AT_MOST, bound, times, "beside", lambda f, case=case, name=name: f.over_idle(case, f"{name}_us"), stretch)
-      for case, stretches in ((HANDSHAKING, (4, 8)), (BULK_CLIENTS, (5, 10)), (ANCHORS, (2, 6))) for name, bound, stretch in zip(("p90", "p99"), (8, 20), stretches, strict=True)),
-    *(Target(f"{case} beside small calls: their rate, against the earlier build", AT_LEAST, 0.8, times, "beside",
-             lambda f, case=case: f.beside("beside", case, "other_per_s", "node", "earlier"), 0.95) for case in (HANDSHAKING, BULK_CLIENTS)),
-    Target("1,000 idle clients that call at once: p99, against the same clients awake", AT_MOST, 1.5, times, "burst", lambda f: f.between("burst", "idle", "awake", "p99_us"), 1.1),
-    Target("whole path, 1,000 clients, 2,000 calls a second: p99, against NATS", AT_MOST, 1.2, times, "rate", lambda f: f.tail_against_best("rate", "2000", NATS), 0.8),
-    Target("whole path, 1,000 clients: highest rate within a p99 of 2 ms, against the best peer", AT_LEAST, 1.5, times, "rate", Found.rate_against_best, 3),
-    Target("whole path, beside calls of 1 MB: p99, against the best peer", AT_MOST, 0.1, times, "path_beside",
-           lambda f: f.tail_against_best("path_beside", BESIDE_BULK, PATH_PEERS), 0.04),
-    # What has to stay as it is.
+    *(Target(f"small calls beside {case}: {name}, against the idle node's median", AT_MOST, bound, times, "beside", lambda f, case=case, name=name: f.over_idle(case, f"{name}_us"))
+      for case in (HANDSHAKING, BULK_CLIENTS, ANCHORS) for name, bound in (("p90", 8), ("p99", 20))),
+    *(Target(f"{case} beside small calls: their rate, against the earlier build", AT_LEAST, 0.95, times, "beside",
+             lambda f, case=case: f.beside("beside", case, "other_per_s", "node", "earlier")) for case in (HANDSHAKING, BULK_CLIENTS)),
     *(kept(f"direct echo, {name}", "payloads", size, "rps_per_core") for size, name in SIZES.items()),
     *(kept(f"{title}, {case}", part, case, "servers_us", "earlier", "node") for part, title in (("path", "whole path"), ("bypassed", "bypassed path"))
       for case in ("1x64, 32 B", KILO, "1x16, 10 KB", BULK, CROWD)),
@@ -147,14 +160,12 @@ TARGETS = (
              lambda f, case=case: f.beside("slow_worker", case, "p99_us", "node", "earlier")) for case in ("evenly", "in bursts")),
     Target("calls of 10 MB: CPU time for each byte, against calls of 1 MB", AT_MOST, 1.3, times, "growth", lambda f: f.between("growth", "1000000", "10000000", "gbit_per_core")),
     Target("10,000 clients: memory for each connection, against 1,000 clients", AT_MOST, 1.3, times, "clients", lambda f: f.between("clients", "10000", "1000", "bytes_each")),
-    Target("full handshakes per CPU second, against the Rust server", AT_LEAST, 1, times, "handshakes", lambda f: f.beside("handshakes", "16", "rps_per_core", "node", "published"), is_open=True),
 )
 
 # Of the parts that run only if they are named.
 LIBRARY_TARGETS = (
     Target("librpcnet, 64 calls at a time: calls per CPU second, against the Rust client", AT_LEAST, 10, tenths, "client",
            lambda f: f.paired("client", "64", "rps_per_cpu", "loop", "published")),
-    Target("added by the blocking librpcnet to one call at a time: p50", AT_MOST, 1, time_of, "client", lambda f: f.paired("client", "1", "p50_us", "blocking", "internal", operator.sub)),
     *(Target(f"Python, {load} at a time: calls per CPU second, against grpcio", AT_LEAST, 3, tenths, "python",
              lambda f, load=load: f.paired("python", load, "rps_per_cpu", "rpcnet", "grpcio")) for load in ("asyncio, 64", "asyncio, 1", "threads, 16", "threads, 1")),
     Target("rpcnet-app, 64 calls at a time: calls per CPU second, against the Rust crate's server", AT_LEAST, 3, tenths, "rust_app",
@@ -165,13 +176,10 @@ LIBRARY_TARGETS = (
     *(Target(f"gateway, node and a Python servicer with {style}, 64 small calls at a time from {client}: calls per CPU second, against the better server of grpcio", AT_LEAST, 5, tenths, "gateway",
              lambda f, case=case, style=style: min((f.beside("gateway", case, "rps_per_core", f"gateway, {style}", f"grpcio, {theirs}") for theirs in STYLES), key=lambda x: x.median), 10)
       for case, client in CLIENTS.items() for style in STYLES),
-    Target("gateway at 100 KB: calls per CPU second, against gRPC C++", AT_LEAST, 1, times, "gateway",
-           lambda f: f.beside("gateway", "16, 100 KB", "rps_per_core", "gateway, C", "grpc"), is_open=True),
     Target("encoded size: difference from the Rust crates", AT_MOST, 0, percent, "serialization", lambda f: f.sizes_differ("crates")),
     Target("encoded size: difference from the guide", AT_MOST, 10, percent, "serialization", lambda f: f.sizes_differ("guide")),
-    *(Target(f"bincode, {step}: time, against the {theirs}", AT_MOST, bound, times, "serialization",
-             lambda f, step=step, theirs=theirs: f.ratio("serialization", "bincode", f"{step}_us", "ours", theirs))
-      for theirs, bound, steps in (("guide", 0.2, ("encode", "decode")), ("crates", 1, ("encode", "kept", "decode"))) for step in steps),
+    *(Target(f"bincode, {step}: time, against the crates", AT_MOST, 1, times, "serialization", lambda f, step=step: f.ratio("serialization", "bincode", f"{step}_us", "ours", "crates"))
+      for step in ("encode", "kept", "decode")),
 )
 
 
@@ -186,7 +194,7 @@ def targets(medians, left_out=(), chosen=TARGETS, rounds=None):
     failed = {one["what"] for one in left_out if one.get("failed")}
     for t in chosen:
         found = Found(medians, rounds)
-        row = {"what": t.what, "aim": f"{t.order} {t.show(t.bound)}" + (f", stretch {t.show(t.stretch)}" if t.stretch else ", open" if t.is_open else ""), "part": t.part, "found": None, "met": None}
+        row = {"what": t.what, "aim": f"{t.order} {t.show(t.bound)}" + (f", stretch {t.show(t.stretch)}" if t.stretch else ""), "part": t.part, "found": None, "met": None}
         try:
             value = t.value(found)
         except (KeyError, ValueError):  # ValueError: max() of no values

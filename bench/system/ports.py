@@ -25,7 +25,7 @@ class Link:
 
     def __init__(self, driver, socket=None, near="rncli0", far="rnsrv0"):
         """near, far: the interfaces of the two ends; for driver nic, the PCI addresses."""
-        self.driver, self.socket = driver, socket if driver in ("vhost_user", "memif") else None
+        self.driver, self.socket = driver, socket if driver in ("vhost_user", "virtio", "memif") else None
         ring = "blocksz=4096,framesz=2048,framecnt=512,qdisc_bypass=1"  # like our driver's ring
         memif = f"net_memif0,socket={socket},socket-abstract=no,role="
         owned, client = {"mode": "owned", "addresses": [f"{ADDRESS}/24"]}, ADDRESS[:-1] + "9/24"
@@ -36,6 +36,8 @@ class Link:
             "nic": (near, far, f"nic:{far}", {"driver": "nic", "device": far, **owned}, f"nic:{near},{client}"),
             "vhost_user": (f"net_virtio_user0,path={socket},server=1,queue_size=1024", f"net_vhost0,iface={socket},client=1", f"vhost_user:backend:{socket}",
                            {"driver": "vhost_user", "socket": str(socket), **owned}, f"vhost_user:frontend:{socket},{client}"),
+            # Only for testpmd, as a frontend. The generator is the backend, and makes the copies.
+            "virtio": (f"net_vhost0,iface={socket}", f"net_virtio_user0,path={socket},queue_size=1024", None, None, None),
             "memif": (memif + "server", memif + "client", f"dpdk:{memif}client", {"driver": "dpdk", "device": f"{memif}server", **owned}, f"dpdk:{memif}client,{client}"),
         }[driver]
 

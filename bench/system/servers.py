@@ -238,7 +238,10 @@ class Node(Server):
         self.node.configure(**self.sections)
         self.node.launch()
         self.process = self.node.process
-        self.wait_for(lambda: os.path.exists(self.node.socket) and self.ask("status").get("dataplane", {}).get("state") == "serving")
+        self.wait_for(lambda: os.path.exists(self.node.socket) and self.takes_clients())
+
+    def takes_clients(self):
+        return self.ask("status").get("dataplane", {}).get("state") == "serving"
 
     def stop(self):
         if self.process is not None and self.process is self.node.process:

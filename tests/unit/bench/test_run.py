@@ -26,6 +26,8 @@ import guide  # noqa: E402
 import h2load  # noqa: E402
 import links  # noqa: E402
 import loads  # noqa: E402
+import packet_loads  # noqa: E402
+import packet_rate  # noqa: E402
 import page  # noqa: E402
 import parts  # noqa: E402
 import scaling  # noqa: E402
@@ -51,6 +53,8 @@ def stored():
                                                        ("haproxy, grpc", 40, (1, 2, 5)), ("haproxy, tuned, grpc", 50, (1, 2, 5)))}},
         "rate": {"2000": {who: [{"rps": 2000, "p99_us": us * f} for f in (1, 2, 4)] for who, us in (("node", 100), ("nats", 250), ("nats, asap", 300))}},
         "burst": {"idle": {"node": [{"p99_us": 9100.0}]}, "awake": {"node": [{"p99_us": 1000.0}]}},
+        "slow_worker": {"evenly": {who: [{"p99_us": us * f} for f in (1, 2, 4)] for who, us in (("node", 100), ("earlier", 250))},
+                        "in bursts": {"node": [{"p99_us": 9100.0}], "earlier": [{"p99_us": 1000.0}]}},
     }
     return {"commit": "0123456789ab", "date": "2026-01-31", "cpu": "A <fast> one", "cores": 2, "kernel": "6.12", "rounds": 3, "seconds": 0.5, "load_average_before": 0.1,
             "left_out": [{"what": "gRPC & others", "why": "no <compiler>"}], "rounds_of": found,
@@ -125,28 +129,25 @@ class Targets(unittest.TestCase):
 
     def test_each_is_met_missed_or_not_measured(self):
         self.assertEqual(len({row["what"] for row in targets.of_run(stored())}), len(targets.TARGETS))
-        self.assertEqual(self.row("whole path, 1,000 clients, 2,000", stored()), ("0.4x, NATS", "met"))
-        self.assertEqual(self.row("1,000 idle clients", stored()), ("9.1x", "missed"))
+        self.assertEqual(self.row("whole path, one slow worker, calls come evenly", stored()), ("0.4x", "met"))
+        self.assertEqual(self.row("whole path, one slow worker, calls come in bursts", stored()), ("9.1x", "missed"))
         self.assertEqual(self.row("calls of 10 MB", stored()), (None, None))
 
     def test_rounds_are_not_paired_after_one_has_failed(self):
         run = stored()
-        run["rounds_of"]["rate"]["2000"]["nats"].pop()
-        self.assertEqual(self.row("whole path, 1,000 clients, 2,000", run), ("0.4x (0.1x-1.6x), NATS", "met"))
+        run["rounds_of"]["slow_worker"]["evenly"]["earlier"].pop()
+        self.assertEqual(self.row("whole path, one slow worker, calls come evenly", run), ("0.4x (0.1x-1.6x)", "met"))
 
     def verdict(self, ways, left_out=()):
-        found = {"rate": {"2000": {who: medians([{"p99_us": us}]) for who, us in ways.items()}}}
-        row = next(row for row in targets.targets(found, left_out) if row["what"].endswith("against NATS"))
+        found = {"slow_worker": {"evenly": {who: medians([{"p99_us": us}]) for who, us in ways.items()}}}
+        row = next(row for row in targets.targets(found, left_out) if row["what"].startswith("whole path, one slow worker, calls come evenly"))
         return row["met"], row["found"]
 
-    def test_the_best_peer_is_the_fastest(self):
-        self.assertEqual(self.verdict({"node": 150, "nats": 170, "nats, asap": 100}), ("missed", "1.5x, NATS with SendAsap"))
-
     def test_a_peer_that_failed_gives_no_win(self):
-        ways, failed = {"node": 100, "nats": 170}, [{"what": "rate, 2000, nats, asap", "failed": True}]
+        ways, failed = {"node": 100}, [{"what": "slow_worker, evenly, earlier", "failed": True}]
         self.assertEqual(self.verdict(ways), (None, None))
         self.assertEqual(self.verdict(ways, failed), ("failed", None))
-        self.assertIn("some calls or rounds failed", self.verdict({**ways, "nats, asap": 150}, failed)[1])
+        self.assertIn("some calls or rounds failed", self.verdict({**ways, "earlier": 150}, failed)[1])
 
     def test_growth_is_a_cost_above_one(self):
         found = {"growth": {"1000000": {"node": medians([{"gbit_per_core": 4}])}, "10000000": {"node": medians([{"gbit_per_core": 2}])}},
@@ -254,6 +255,33 @@ def program(name):
     module = importlib.util.module_from_spec(importlib.util.spec_from_loader(name, loader))
     loader.exec_module(module)
     return module
+
+
+class PacketRate(unittest.TestCase):
+    def test_the_limit_has_the_cipher_by_size_and_half_a_frame_for_each_datagram(self):
+        cipher = {"small_packet_bytes": 100, "small_packet_ns": 40, "full_packet_bytes": 1400, "full_packet_ns": 170}
+        self.assertAlmostEqual(packet_rate.limit_us({"datagrams": 2, "datagram_bytes": 200}, cipher, 80), 0.16)
+        self.assertAlmostEqual(packet_rate.limit_us({"datagrams": 2, "datagram_bytes": 1500}, cipher, 80), 0.29)
+
+    def test_only_a_node_with_the_counter_has_a_share_on_the_fast_path(self):
+        quic = {"rx_datagrams": 30, "tx_datagrams": 10, "rx_bytes": 3000, "tx_bytes": 1000}
+        self.assertEqual(packet_rate.traffic(quic, 20), {"datagrams": 2, "datagram_bytes": 200})
+        self.assertEqual(packet_rate.traffic({**quic, "fast_datagrams": 36}, 20)["fast_pct"], 90)
+
+    def test_each_target_has_a_load(self):
+        found = targets.Found({})
+        for target in targets.PACKET_TARGETS:
+            self.assertRaises(KeyError, target.value, found)
+        for part, case, _ in found.asked:
+            self.assertIn(case, packet_loads.STATES if part == "connections" else packet_loads.CASES)
+            self.assertTrue(part != "memory" or packet_loads.CASES[case].fits_memory())
+
+    def test_a_tree_without_history_is_told_so(self):
+        with tempfile.TemporaryDirectory() as work:
+            subprocess.run(["cp", "--parents", "bench/earlier", "bench/results/targets.py", "tools/lib/env.sh", work], cwd=TOP, check=True)
+            done = subprocess.run([f"{work}/bench/earlier", "pgo"], env={**os.environ, "GIT_DIR": work}, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 3)
+        self.assertIn(f"lacks the history with commit {targets.BASELINE}", done.stderr)
 
 
 class LineRate(unittest.TestCase):

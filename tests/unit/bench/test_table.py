@@ -5,6 +5,7 @@ import runpy
 import sys
 import unittest
 from pathlib import Path
+from unittest import mock
 from xml.etree import ElementTree
 
 TOP = Path(__file__).resolve().parents[3]
@@ -12,6 +13,7 @@ sys.dont_write_bytecode = True
 sys.path[:0] = [f"{TOP}/bench/results", f"{TOP}/bench/system"]
 
 import manual  # noqa: E402
+import packet_tables  # noqa: E402
 import plots  # noqa: E402
 import run_tables  # noqa: E402
 import sizing  # noqa: E402
@@ -21,6 +23,7 @@ import table_page  # noqa: E402
 import target_page  # noqa: E402
 import targets  # noqa: E402
 from figures import medians  # noqa: E402
+from packet_tables import NO_RUN  # noqa: E402
 
 STORED = stored.read("run.json")
 
@@ -34,6 +37,11 @@ def run_of(found, **more):
 
 def path(case, **director_us):
     return run_of({"path": {case: {who: [{"director_us": us, "rps_per_core": 1e6 / us, "servers_us": 2 * us}] for who, us in director_us.items()}}})
+
+
+def busy(**parts):
+    """A run of bench/packet-rate, from the busy time of each round."""
+    return run_of({part: {case: {who: [{"busy_us": us} for us in rounds] for who, rounds in ways.items()} for case, ways in cases.items()} for part, cases in parts.items()})
 
 
 def row(text, start):
@@ -58,11 +66,12 @@ class Summary(unittest.TestCase):
 
     def test_a_ratio_is_taken_within_each_round_on_every_page(self):
         run = handshakes([100, 300, 320], [400, 375, 640])  # the quotient of the medians is 0.75
-        for text, start in ((summary.headline(run), "Handshakes per"), (manual.page(run), "Handshakes per"), (table_page.page(run), "Handshakes]"), (target_page.page(run), "full handshakes")):
+        for text, start in ((summary.headline(run), "Handshakes per"), (manual.page(run), "Handshakes per"), (table_page.page(run), "Handshakes]")):
             self.assertIn("0.5x (0.25x-0.8x)", " ".join(row(text, start)))
+        self.assertIn("A node makes 0.5x as many", target_page.page(run, NO_RUN))
 
     def test_the_stored_ratios_are_those_of_the_targets(self):
-        page, of_targets = manual.page(STORED), target_page.page(STORED)
+        page, of_targets = manual.page(STORED), target_page.page(STORED, NO_RUN)
         for start, target in ("A handler in Rust", "rpcnet-app, 64 calls"), ("Python client and service", "Python, threads, 1 at"):
             self.assertEqual(row(page, start)[-1].partition(": ")[2], row(of_targets, target)[0])
 
@@ -78,7 +87,7 @@ class Summary(unittest.TestCase):
 
     def test_the_readme_and_the_page_stay_short(self):
         self.assertLessEqual(len(summary.headline(STORED).split("\n\n")[0].splitlines()), 2 + 10)
-        self.assertLess(len(manual.page(STORED).split()), 3000)
+        self.assertLess(len(manual.page(STORED).split()), 3500)
 
     def test_the_open_load_of_the_guide_is_judged_by_the_guide(self):
         for rps, us, judged in (172e3, 4000, ["4 ms", "met"]), (172e3, 9000, ["9 ms", "**missed**"]), (150e3, 4000, ["4 ms", "**missed**"]):
@@ -106,11 +115,28 @@ class Summary(unittest.TestCase):
     def test_the_earlier_build_is_no_peer(self):
         run = run_of({"slow_worker": {"evenly": {"node": [{"p99_us": 900}], "earlier": [{"p99_us": 300}]}}})
         self.assertNotIn("earlier build", manual.page(run) + table_page.page(run))
-        self.assertEqual(row(target_page.page(run), "evenly, earlier build")[-1], "300 us")
+        self.assertEqual(row(target_page.page(run, NO_RUN), "evenly, earlier build")[-1], "300 us")
 
     def test_only_an_idle_machine_is_called_idle(self):
         runs = [*(run_of({}, load_average_before=load) for load in (0.1, 3)), *(run_of({}, load_average_before=2, busy_pct_before=pct) for pct in (1, 50))]
         self.assertEqual([row(table_page.page(run), "`bench/run`")[-1] for run in runs], ["idle", "had other work"] * 2)
+
+
+class PacketRate(unittest.TestCase):
+    def test_a_load_stands_beside_its_limit_and_the_earlier_build(self):
+        ours = [{"busy_us": us, "limit_us": 0.2, "over_limit": 5 * us, "fast_pct": 99.2} for us in (1, 2, 4)]
+        run = run_of({"virtio": {"forwarded": {"node": ours, "earlier": [{"busy_us": us} for us in (3, 4, 4)]}}})
+        table = packet_tables.limit_table(run)
+        self.assertEqual(row(table, "Forwarded, 32 B, 1,000"), ["2.0 us", "0.20 us", "10x", "99 %", "2x (1x-3x)", "-"])
+        self.assertEqual(len(table.splitlines()), 3)
+        self.assertEqual(row(target_page.page(STORED, run).partition("that are met")[2], "Forwarded, 32 B, 1,000 clients, on virtio"), ["2x (1x-3x)", "at least 1.7x, stretch 2.1x"])
+
+    def test_the_advice_has_the_measured_factors_only(self):
+        run = busy(drivers={"echo": {"udp": [10], "frontend": [2]}, "echo-100k": {"af_packet": [100], "af_xdp": [400]}})
+        self.assertEqual(row(packet_tables.driver_table(run), "`af_packet`"), ["-", "-", "8.0"])
+        for words in "The frontend does 5x the work of `udp`", "It is 4.0 times slower than `af_packet`":
+            self.assertIn(words, packet_tables.driver_advice(run))
+        self.assertNotRegex(packet_tables.driver_advice(NO_RUN), r"\d")
 
 
 class Sizing(unittest.TestCase):
@@ -122,13 +148,10 @@ class Sizing(unittest.TestCase):
         self.assertEqual(row(text, "`limits.connections`")[-1], "2 × 3,334 + 4 × 143 = 7,240")
 
     def test_a_link_carries_a_call_twice_at_a_director_and_once_at_a_worker(self):
-        def costs(us):
-            return [{"director_us": us, "worker_us": 0.75 * us, "application_us": 0.25 * us}]
-
-        veth = {"path": {targets.BULK: {"node": costs(320)}}}  # 10 Gbit/s are 12,500 payloads a second
-        self.assertEqual(row(sizing.link_section(run_of(veth)), "100 KB"), ["2 / 5 / 20", "4 / 10 / 40", "not measured", "not measured"])
-        both = run_of({**veth, "bypassed": {targets.BULK: {"node": costs(160), "jumbo": costs(80)}}})
-        self.assertEqual(row(sizing.link_section(both), "100 KB"), ["1 / 3 / 10", "2 / 5 / 20", "1 / 2 / 5", "1 / 3 / 10"])
+        text = sizing.link_section(busy(virtio={"forwarded": {"node": [7]}, "forwarded-100k": {"node": [320]}, "app-100k": {"node": [320]}}))
+        # 10 Gbit/s are 12,500 payloads a second.
+        self.assertEqual([row(text, f"{role}, 100 KB")[-1] for role in ("Forwarded", "Application")], ["2 / 5 / 20", "4 / 10 / 40"])
+        self.assertIn("need 2 of a director's lcores", text)
 
     def test_a_rate_that_was_not_measured_is_called_an_assumption(self):
         self.assertIn("Assume also that an lcore forwards", sizing.block(run_of({})))
@@ -136,22 +159,23 @@ class Sizing(unittest.TestCase):
 
 class Targets(unittest.TestCase):
     def test_a_note_is_shown_only_while_its_target_is_missed(self):
-        pages = [target_page.page(handshakes([rate], [100])) for rate in (50, 100)]
-        self.assertEqual(["### Handshakes" in page for page in pages], [True, False])
-        self.assertEqual(row(pages[0], "full handshakes")[::2], ["0.5x", "[Handshakes](#handshakes)"])
+        with mock.patch.object(target_page, "NOTES", (target_page.Note("Echo", ("bench/packet-rate --only virtio Built-in echo, 32 B, 1,000",), "A lever."),)):
+            pages = [target_page.page(STORED, busy(virtio={"echo": {"node": [us], "earlier": [2]}})) for us in (2, 1)]
+        self.assertEqual(["### Echo" in page for page in pages], [True, False])
+        self.assertEqual(row(pages[0], "Built-in echo, 32 B, 1,000")[::2], ["1x", "[Echo](#echo)"])
 
     def test_the_second_best_round_counts_beside_other_work(self):
         run = run_of({"beside": {"nothing": {"node": [{"p50_us": 10}]}, targets.ANCHORS: {"node": [{"p99_us": us} for us in (900, 50, 300, 190, 400)]}}})
-        self.assertEqual(row(target_page.page(run).partition("that are met")[2], f"small calls beside {targets.ANCHORS}: p99")[0], "19x (5x-90x), median 30x")
+        self.assertEqual(row(target_page.page(run, NO_RUN).partition("that are met")[2], f"small calls beside {targets.ANCHORS}: p99")[0], "19x (5x-90x), median 30x")
 
     def test_only_the_baseline_counts_as_the_earlier_build(self):
         found = {"bypassed": {targets.BULK: {"node": [{"servers_us": 100}], "earlier": [{"servers_us": 200}]}}}
         runs = run_of(found), run_of(found, earlier="build/92b97d6"), run_of(found, profile_guided={"node": True, "earlier": False})
-        self.assertEqual(["2x" in row(target_page.page(run), f"bypassed path, {targets.BULK}") for run in runs], [True, False, False])
+        self.assertEqual(["2x" in row(target_page.page(run, NO_RUN), f"bypassed path, {targets.BULK}") for run in runs], [True, False, False])
 
     def test_each_target_is_on_the_page(self):
-        page = target_page.page(STORED)
-        self.assertEqual([t.what for t in (*targets.TARGETS, *targets.LIBRARY_TARGETS) if f"| {t.what} |" not in page], [])
+        page = target_page.page(STORED, NO_RUN)
+        self.assertEqual([t.what for t in (*targets.PACKET_TARGETS, *targets.TARGETS, *targets.LIBRARY_TARGETS) if f"| {t.what} |" not in page], [])
 
 
 class Gaps(unittest.TestCase):
@@ -168,7 +192,7 @@ class Gaps(unittest.TestCase):
                 page = manual.page(run) + table_page.page(run)
                 self.assertEqual(headings.findall(page), wanted)
                 self.assertIn("(it has ended)", page)
-                self.assertNotRegex(page + summary.headline(run) + sizing.block(run) + target_page.page(run), r"\b(nan|inf|None(?! is recorded))\b")
+                self.assertNotRegex(page + summary.headline(run) + sizing.block(run) + target_page.page(run, NO_RUN), r"\b(nan|inf|None(?! is recorded))\b")
                 ElementTree.fromstring(plots.run_plot(run))
                 ElementTree.fromstring(plots.latency_plot(run))
 
