@@ -48,6 +48,7 @@ void rn_quic_of_config(const struct rn_config *cfg, struct rn_quic_limits *limit
     .send_bytes_most = q->send_buffer != 0 ? 0 : RN_QUIC_SEND_BYTES_MOST,
     .max_udp_payload = largest_mtu(&cfg->port) - IP_UDP_BYTES,
     .pmtud = q->pmtud,
+    .no_fast_paths = !q->fast_paths,
     .address_token_ns = q->address_token_lifetime_ns,
     .early_data = cfg->tls.early_data,
     .accept_blocks = true,

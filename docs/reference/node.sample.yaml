@@ -259,6 +259,9 @@ quic:
   # address_token_lifetime: 24h
   # Probe for datagrams larger than 1200 bytes (RFC 8899). Allowed: true or false.
   # pmtud: true
+  # Let small calls take the fast paths, which lower their cost and change nothing else. Turn them
+  # off only to rule them out as the cause of a fault. Allowed: true or false.
+  # fast_paths: true
   # Round-trip time assumed before the first is measured (RFC 9002, 6.2.2). Allowed: a duration from
   # 100us to 10s.
   # initial_rtt: 333ms

@@ -406,7 +406,7 @@ static void admit_one(struct rn_quic *q, const struct admit_entry *e) {
     if (c == NULL)
       rn_cidmap_del(q->initials, in.hd.dcid.data, in.hd.dcid.datalen, &d.path.remote);
   }
-  if (c != NULL && c->ng != NULL)
+  if (c != NULL && conn_has_state(c))
     conn_read(c, &d, 1);
 }
 

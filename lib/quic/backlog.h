@@ -12,6 +12,7 @@
  * timeout has hardly any margin, and a short pause of the peer starts all probes at once. The first
  * probe of a lone packet therefore waits for the time in that queue once more. */
 #pragma once
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -35,6 +36,16 @@ struct backlog {
   uint64_t lap_ns;     /* when this lap began */
   uint64_t lap_frames;
 };
+
+struct backlog_probe {
+  uint64_t due_ns;    /* by RFC 9002 */
+  uint64_t in_flight; /* bytes */
+  uint64_t rtt_ns, min_rtt_ns;
+  bool is_first;
+};
+
+/* The time to which a probe is put off; 0: it goes now. */
+uint64_t backlog_later_ns(const struct rn_quic *q, const struct backlog_probe *p);
 
 /* Call before ngtcp2 handles c's timers. Puts off a probe that is due too early. */
 void backlog_defer_probe(struct rn_quic_conn *c);

@@ -18,7 +18,7 @@ struct rn_aead_pool *rn_aead_pool_of(void *user) { return ((struct rn_quic_conn 
 void stream_refuse(struct rn_quic_conn *c, int64_t id) {
   const uint64_t code = c->has_expired ? RN_QUIC_RESET_EXPIRED : RN_QUIC_RESET_NO_STREAM;
   ++*(c->has_expired ? &c->q->stats.streams_expired : &c->q->stats.streams_refused);
-  ngtcp2_conn_shutdown_stream(c->ng, 0, id, c->tls.blocks ? code : 0);
+  ngtcp2_conn_shutdown_stream(conn_ng(c), 0, id, c->tls.blocks ? code : 0);
 }
 
 static int on_stream_open(ngtcp2_conn *ng, int64_t id, void *user) {
@@ -41,8 +41,10 @@ void stream_data(struct rn_quic_stream *s, const uint8_t *data, size_t len, bool
   c->q->expected.room = 0;
   if (len > 0 || fin)
     s->heard = true;
-  if (!s->brief && s->rx_bytes <= ORDER_LARGE_BYTES)
-    s->rx_bytes += (uint32_t)len;
+  if (!s->brief) {
+    s->rx_bytes += s->rx_bytes <= ORDER_LARGE_BYTES ? (uint32_t)len : 0;
+    c->has_small_calls = false;
+  }
   if (fin) {
     if (s->rx_bytes <= ORDER_LARGE_BYTES)
       heavy_prolong(&c->heavy.small_until_ns, clock_ns(c->q));
@@ -151,11 +153,7 @@ static int on_more_stream_data(ngtcp2_conn *ng, int64_t id, uint64_t max_data, v
 
 static int on_more_streams(ngtcp2_conn *ng, uint64_t max_streams, void *user) {
   (void)ng, (void)max_streams;
-  struct rn_quic_conn *c = user;
-  if (c->want_streams && c->state == CONN_READY) {
-    c->want_streams = false;
-    c->q->ev->streams_available(c->q->app, c);
-  }
+  conn_tell_streams(user);
   return 0;
 }
 

@@ -1,4 +1,5 @@
 /* lib/quic/check.c: rn_quic_check: checks every invariant. For simulations and fuzzers. */
+#include "quic/fast/fast.h"
 #include "quic/quirks/brief.h"
 #include "quic/quic_priv.h"
 #include "quic/seg.h"
@@ -32,7 +33,7 @@ static int check_conn(const struct rn_quic_conn *c, uint64_t *streams) {
   bool alive = c->state == CONN_HANDSHAKE || c->state == CONN_READY;
   RN_REQUIRE(alive == conn_is_alive(c));
   RN_REQUIRE(c->packed == NULL ||
-             (c->ng == NULL && c->state == CONN_READY && conn_streams(c) == 0));
+             (!conn_has_state(c) && c->state == CONN_READY && conn_streams(c) == 0));
   RN_REQUIRE(alive || conn_streams(c) == 0);
   RN_REQUIRE(alive || !c->half_open);
   RN_REQUIRE(alive || rn_list_empty(&c->credit_node));
@@ -50,6 +51,7 @@ static int check_conn(const struct rn_quic_conn *c, uint64_t *streams) {
   }
   RN_REQUIRE(n == conn_streams(c));
   *streams += n;
+  RN_REQUIRE(fast_check(c) == RN_OK);
   return brief_check(c);
 }
 
@@ -78,7 +80,7 @@ static int check_shares(const struct rn_quic *q) {
 }
 
 int rn_quic_check(const struct rn_quic *q) {
-  uint64_t conns = 0, half_open = 0, jobs = 0, streams = 0, packed = 0;
+  uint64_t conns = 0, half_open = 0, jobs = 0, streams = 0, packed = 0, fast = 0;
   for (uint32_t i = 0; i < q->conn_fresh; i++) {
     const struct rn_quic_conn *c = &q->conns[i];
     if (c->state == CONN_FREE) {
@@ -89,6 +91,7 @@ int rn_quic_check(const struct rn_quic *q) {
     half_open += c->half_open;
     jobs += c->sign_pending;
     packed += c->packed != NULL;
+    fast += c->fast != NULL;
     int err = check_conn(c, &streams);
     if (err != RN_OK)
       return err;
@@ -103,6 +106,7 @@ int rn_quic_check(const struct rn_quic *q) {
   RN_REQUIRE(half_open == q->stats.half_open);
   RN_REQUIRE(jobs == q->stats.sign_jobs);
   RN_REQUIRE(packed == q->stats.packed);
+  RN_REQUIRE(fast == q->stats.fast_conns);
   RN_REQUIRE(streams == rn_slab_in_use(q->streams));
   RN_REQUIRE(q->stats.answers_unsent <= streams);
   RN_REQUIRE(conns > 0 || rn_heap_in_use(q->heap) == 0);

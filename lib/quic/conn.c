@@ -11,6 +11,7 @@
  * that answers them. When no slot is free, a new connection takes the slot of the connection that
  * ended first. */
 #include "quic/aging/lifetime.h"
+#include "quic/fast/state.h"
 #include "quic/quirks/brief.h"
 #include "quic/quirks/contain.h"
 #include "quic/qlog_priv.h"
@@ -163,8 +164,8 @@ static void fill_params(const struct rn_quic_config *cfg, bool server, const str
 static int conn_start(struct rn_quic_conn *c, const struct rn_path *path, struct rn_quic_tls *tls,
                       const char *server_name) {
   struct rn_quic *q = c->q;
-  c->ng->crypto.decrypt_buf = (ngtcp2_vec){ q->plain, RN_QUIC_PLAIN_BYTES };
-  int err = rn_tls_conn_init(&c->tls, tls, q->aead, c->ng, c->server, server_name);
+  conn_ng(c)->crypto.decrypt_buf = (ngtcp2_vec){ q->plain, RN_QUIC_PLAIN_BYTES };
+  int err = rn_tls_conn_init(&c->tls, tls, q->aead, conn_ng(c), c->server, server_name);
   if (err != RN_OK)
     return err;
   struct native_path np;
@@ -179,8 +180,8 @@ static int conn_start(struct rn_quic_conn *c, const struct rn_path *path, struct
 /* Frees a connection that failed while it was being set up. */
 static void unmake(struct rn_quic_conn *c) {
   rn_tls_conn_fini(&c->tls);
-  ngtcp2_conn_del(c->ng);
-  c->ng = NULL;
+  ngtcp2_conn_del(conn_ng(c));
+  c->ng_held = NULL;
   c->q->prefix_of[c->slot] = NO_PREFIX;
   if (c->q->qlog.conn == c) /* the next connection is logged instead */
     c->q->qlog.conn = NULL;
@@ -223,7 +224,7 @@ int conn_accept(struct rn_quic *q, const ngtcp2_pkt_hd *hd, enum token_verdict t
   if (err != RN_OK)
     goto fail;
   err = RN_ERR_LIMIT;
-  if (ngtcp2_conn_server_new(&c->ng, &hd->scid, &scid, &np.path, hd->version, &q->cb_server,
+  if (ngtcp2_conn_server_new(&c->ng_held, &hd->scid, &scid, &np.path, hd->version, &q->cb_server,
                              &settings, &params, &c->mem, c) != 0)
     goto fail;
   err = conn_start(c, path, q->tls, NULL);
@@ -294,8 +295,8 @@ int rn_quic_connect_with(struct rn_quic *q, uint64_t now_ns, const struct rn_qui
   struct native_path np;
   path_to_native(path, &np);
   int err = RN_ERR_LIMIT;
-  if (ngtcp2_conn_client_new(&c->ng, &dcid, &scid, &np.path, NGTCP2_PROTO_VER_V1, &q->cb_client,
-                             &settings, &params, &c->mem, c) != 0)
+  if (ngtcp2_conn_client_new(&c->ng_held, &dcid, &scid, &np.path, NGTCP2_PROTO_VER_V1,
+                             &q->cb_client, &settings, &params, &c->mem, c) != 0)
     goto fail;
   err = conn_start(c, path, dial->tls != NULL ? dial->tls : q->client_tls, dial->server_name);
   if (err == RN_OK && dial->offer_blocks)
@@ -340,10 +341,10 @@ void conn_note_reset_token(struct rn_quic_conn *c, const uint8_t token[16], bool
 
 static void forget_reset_tokens(struct rn_quic_conn *c) {
   ngtcp2_cid_token held[DCIDS_IN_USE];
-  size_t n = ngtcp2_conn_get_active_dcid(c->ng, NULL);
+  size_t n = ngtcp2_conn_get_active_dcid(conn_ng(c), NULL);
   if (n > DCIDS_IN_USE)
     return;
-  ngtcp2_conn_get_active_dcid(c->ng, held);
+  ngtcp2_conn_get_active_dcid(conn_ng(c), held);
   for (size_t i = 0; i < n; i++) {
     if (held[i].token_present)
       conn_note_reset_token(c, held[i].token, false);
@@ -392,13 +393,13 @@ static void resume_slow_start(ngtcp2_conn *ng) {
 }
 
 void conn_settle(struct rn_quic_conn *c) {
-  if (c->ng == NULL)
+  if (!conn_has_state(c))
     return;
   if (c->half_open)
     early_count(c);
   if (c->tls.sign_wanted) {
     signing_begin(c);
-    if (c->ng == NULL)
+    if (!conn_has_state(c))
       return;
   }
   if (c->ready_pending)
@@ -406,7 +407,7 @@ void conn_settle(struct rn_quic_conn *c) {
   if (c->confirmed_pending) {
     c->confirmed_pending = false;
     c->confirmed = true;
-    resume_slow_start(c->ng);
+    resume_slow_start(conn_ng(c));
     rn_tls_conn_confirmed(&c->tls);
   }
   if (c->tls.wants_ticket && c->confirmed)
@@ -434,7 +435,7 @@ static void write_close(struct rn_quic_conn *c, const ngtcp2_ccerr *ccerr) {
   ngtcp2_pkt_info pi;
   size_t room = q->cfg.max_udp_payload < sizeof(bytes) ? q->cfg.max_udp_payload : sizeof(bytes);
   ngtcp2_ssize n =
-      ngtcp2_conn_write_connection_close(c->ng, NULL, &pi, bytes, room, ccerr, clock_ns(q));
+      ngtcp2_conn_write_connection_close(conn_ng(c), NULL, &pi, bytes, room, ccerr, clock_ns(q));
   if (n <= 0 || (c->close_pkt = seg_keep(q, c->slot, bytes, (size_t)n)) == NULL)
     return;
   c->close_send = true;
@@ -462,8 +463,8 @@ static void count_close(struct rn_quic *q, const struct rn_quic_close *why) {
 static void conn_end(struct rn_quic_conn *c, enum conn_event ev, const struct rn_quic_close *why) {
   struct rn_quic *q = c->q;
   uint64_t pto_ns = 0;
-  if (c->ng != NULL) { /* NULL when rn_quic_fini ends a packed connection */
-    pto_ns = ngtcp2_conn_get_pto(c->ng);
+  if (conn_has_state(c)) { /* NULL when rn_quic_fini ends a packed connection */
+    pto_ns = ngtcp2_conn_get_pto(conn_ng(c));
     forget_reset_tokens(c);
   }
   left_half_open(c);
@@ -474,8 +475,8 @@ static void conn_end(struct rn_quic_conn *c, enum conn_event ev, const struct rn
   count_close(q, why);
   if (c->server && why->kind == RN_QUIC_CLOSE_HANDSHAKE)
     admit_failed(q);
-  ngtcp2_conn *ng = c->ng;
-  c->ng = NULL;
+  ngtcp2_conn *ng = conn_ng(c);
+  c->ng_held = NULL;
   q->stats.packed -= c->packed != NULL;
   c->packed = NULL; /* conn_mem_release frees it */
   rn_list_remove(&c->credit_node);
@@ -517,7 +518,7 @@ void conn_close_now(struct rn_quic_conn *c, bool app, uint64_t code) {
 }
 
 static void closed_by_peer(struct rn_quic_conn *c) {
-  const ngtcp2_ccerr *e = ngtcp2_conn_get_ccerr(c->ng);
+  const ngtcp2_ccerr *e = ngtcp2_conn_get_ccerr(conn_ng(c));
   struct rn_quic_close why = {
     .kind = c->got_reset ? RN_QUIC_CLOSE_RESET : RN_QUIC_CLOSE_PEER,
     .app = e->type == NGTCP2_CCERR_TYPE_APPLICATION,
@@ -550,7 +551,7 @@ void conn_fail(struct rn_quic_conn *c, int liberr) {
     conn_end(c, EV_FREE, &(struct rn_quic_close){ .kind = RN_QUIC_CLOSE_HANDSHAKE });
     return;
   case NGTCP2_ERR_CRYPTO:
-    ngtcp2_ccerr_set_tls_alert(&ccerr, ngtcp2_conn_get_tls_alert(c->ng), NULL, 0);
+    ngtcp2_ccerr_set_tls_alert(&ccerr, ngtcp2_conn_get_tls_alert(conn_ng(c)), NULL, 0);
     break;
   default:
     ngtcp2_ccerr_set_liberr(&ccerr, liberr, NULL, 0);
@@ -586,7 +587,7 @@ static void take_down(struct rn_quic_conn *c, void *arg) {
 void conn_abandon(struct rn_quic_conn *c) {
   c->q->stats.assertions++;
   /* If this fails too, the state of the endpoint is unknown: the process has to end. */
-  RN_ASSERT(c->ng != NULL && contain_run(c, take_down, NULL));
+  RN_ASSERT(conn_has_state(c) && contain_run(c, take_down, NULL));
 }
 
 void conn_free(struct rn_quic_conn *c) {
@@ -627,7 +628,7 @@ void rn_quic_conn_close(struct rn_quic_conn *c, uint64_t code) {
 
 int rn_quic_conn_update_keys(struct rn_quic_conn *c, uint64_t now_ns) {
   if (c->state != CONN_READY || !c->confirmed || !conn_awake(c) ||
-      ngtcp2_conn_initiate_key_update(c->ng, now_ns) != 0)
+      ngtcp2_conn_initiate_key_update(conn_ng(c), now_ns) != 0)
     return RN_ERR_STATE;
   c->steady = false;
   conn_mark_dirty(c);
@@ -635,9 +636,11 @@ int rn_quic_conn_update_keys(struct rn_quic_conn *c, uint64_t now_ns) {
 }
 
 uint64_t rn_quic_conn_streams_left(const struct rn_quic_conn *c) {
+  if (c->fast != NULL)
+    return c->server ? 0 : c->fast->streams.max - c->fast->streams.used;
   if (c->packed != NULL)
     return packed_streams_left(c);
-  return c->state == CONN_READY ? ngtcp2_conn_get_streams_bidi_left(c->ng) : 0;
+  return c->state == CONN_READY ? ngtcp2_conn_get_streams_bidi_left(conn_ng(c)) : 0;
 }
 
 uint32_t rn_quic_conn_idx(const struct rn_quic_conn *c) { return c->slot; }
@@ -668,15 +671,19 @@ struct rn_quic *rn_quic_conn_endpoint(const struct rn_quic_conn *c) { return c->
 
 void rn_quic_conn_keep_alive(struct rn_quic_conn *c, uint64_t interval_ns) {
   c->keep_alive_ns = interval_ns;
-  if (conn_is_alive(c) && conn_awake(c))
-    ngtcp2_conn_set_keep_alive_timeout(c->ng, interval_ns != 0 ? interval_ns : UINT64_MAX);
+  if (c->fast != NULL)
+    fast_watch(c);
+  else if (conn_is_alive(c) && conn_awake(c))
+    ngtcp2_conn_set_keep_alive_timeout(conn_ng(c), interval_ns != 0 ? interval_ns : UINT64_MAX);
 }
 
 bool conn_info(const struct rn_quic_conn *c, ngtcp2_conn_info *out) {
-  if (c->packed != NULL)
+  if (c->fast != NULL)
+    fast_info(c, out);
+  else if (c->packed != NULL)
     *out = *packed_info(c);
-  else if (c->ng != NULL)
-    ngtcp2_conn_get_conn_info(c->ng, out);
+  else if (conn_has_state(c))
+    ngtcp2_conn_get_conn_info(conn_ng(c), out);
   return conn_is_alive(c);
 }
 
@@ -684,6 +691,8 @@ uint64_t rn_quic_conn_heard_ns(const struct rn_quic_conn *c) { return c->heard_n
 
 uint64_t rn_quic_conn_rtt_ns(const struct rn_quic_conn *c) {
   ngtcp2_conn_info info;
+  if (c->fast != NULL)
+    return c->fast->rtt_ns;
   if (!conn_info(c, &info))
     return 0;
   return info.min_rtt == UINT64_MAX ? 0 : info.smoothed_rtt;

@@ -51,12 +51,12 @@ void early_release(struct rn_quic_conn *c) {
   /* After a piece was lost for lack of memory, the rest must not arrive: c is about to end. */
   while (!rn_list_empty(&c->early_pieces) && !c->no_memory) {
     struct early_piece *p = RN_LIST_ENTRY(c->early_pieces.next, struct early_piece, node);
-    struct rn_quic_stream *s = ngtcp2_conn_get_stream_user_data(c->ng, p->stream_id);
+    struct rn_quic_stream *s = ngtcp2_conn_get_stream_user_data(conn_ng(c), p->stream_id);
     rn_list_remove(&p->node);
     if (s != NULL && !s->rx_done && !s->stop_sent)
       stream_data(s, p->data, p->len, p->fin);
     else
-      ngtcp2_conn_extend_max_offset(c->ng, p->len);
+      ngtcp2_conn_extend_max_offset(conn_ng(c), p->len);
     c->mem.free(p, c);
   }
 }

@@ -1,5 +1,6 @@
 /* lib/quic/endpoint.c: an endpoint's memory, configuration and time. */
 #include "quic/aging/lifetime.h"
+#include "quic/fast/fast.h"
 #include "quic/quirks/brief.h"
 #include "quic/overdue.h"
 #include "quic/quic_priv.h"
@@ -22,7 +23,7 @@ struct layout {
   size_t conns, replies, admit, epochs, retry, aead, heap, streams, segs, bulk_segs, initials,
       reset_tokens, stream_share, seg_share, bulk_share, heap_share, conn_share, opening_share,
       queue_share, sign_share, prefix_of, brief, kept_tokens, plain, long_share, long_segs, heavy,
-      total;
+      fast, total;
 };
 
 static uint32_t aead_count(const struct rn_quic_limits *lim) {
@@ -62,6 +63,7 @@ static struct layout layout_of(const struct rn_quic_limits *lim) {
   l.sign_share = rn_place(&at, rn_share_footprint(RN_QUIC_PREFIXES));
   l.prefix_of = rn_place(&at, lim->conns * sizeof(uint16_t));
   l.brief = rn_place(&at, brief_footprint(lim->streams));
+  l.fast = rn_place(&at, fast_footprint(lim->conns));
   l.kept_tokens = rn_place(&at, newtoken_footprint(lim->conns));
   l.plain = rn_place(&at, RN_QUIC_PLAIN_BYTES);
   l.heavy = rn_place(&at, heavy_footprint(lim->heavy_bytes));
@@ -196,6 +198,7 @@ int rn_quic_init(void *mem, const struct rn_quic_params *p, struct rn_quic **out
   rn_heap_init(base + l.heap, p->limits.heap_bytes, &q->heap);
   make_shares(q, base, &l);
   heavy_init(q, base + l.heavy);
+  fast_init(q, base + l.fast);
   rn_list_init(&q->dirty);
   rn_list_init(&q->lingering);
   rn_list_init(&q->signing);
@@ -212,6 +215,11 @@ int rn_quic_init(void *mem, const struct rn_quic_params *p, struct rn_quic **out
 int rn_quic_configure(struct rn_quic *q, const struct rn_quic_config *cfg) {
   if (!config_ok(cfg))
     return RN_ERR_INVAL;
+  const bool ends_fast = cfg->no_fast_paths || cfg->max_udp_payload != q->cfg.max_udp_payload;
+  for (struct rn_quic_conn *c = q->conns; ends_fast && c < q->conns + q->conn_fresh; c++) {
+    if (c->fast != NULL)
+      fast_leave(c, FAST_LEFT_UPKEEP);
+  }
   q->cfg = *cfg;
   set_credit_batch(q);
   set_answer_rate(q);
@@ -225,6 +233,7 @@ void rn_quic_fini(struct rn_quic *q) {
     if (q->conns[i].state != CONN_FREE)
       conn_free(&q->conns[i]);
   }
+  fast_fini(q);
   rn_wheel_cancel(q->wheel, &q->admit_timer);
   rn_wheel_cancel(q->wheel, &q->renewal.timer);
   rn_aead_pool_fini(q->aead);

@@ -1,5 +1,6 @@
 /* lib/quic/liveness.c */
 #include "quic/liveness.h"
+#include "quic/fast/state.h"
 #include "quic/quic_priv.h"
 #include "quic/quirks/brief.h"
 
@@ -7,13 +8,19 @@
 
 #include "ngtcp2_conn.h"
 
-uint64_t rn_quic_conn_idle_ns(struct rn_quic_conn *c) {
-  if (!conn_is_alive(c) || !conn_awake(c))
-    return c->q->cfg.idle_timeout_ns;
-  const uint64_t ours = c->ng->local.transport_params.max_idle_timeout;
-  const ngtcp2_transport_params *peer = ngtcp2_conn_get_remote_transport_params(c->ng);
+uint64_t conn_idle_timeout_ns(const ngtcp2_conn *ng) {
+  const uint64_t ours = ng->local.transport_params.max_idle_timeout;
+  const ngtcp2_transport_params *peer = ngtcp2_conn_get_remote_transport_params2(ng);
   const uint64_t theirs = peer != NULL ? peer->max_idle_timeout : 0;
   return theirs != 0 && (ours == 0 || theirs < ours) ? theirs : ours;
+}
+
+uint64_t rn_quic_conn_idle_ns(struct rn_quic_conn *c) {
+  if (c->fast != NULL)
+    return c->fast->idle_timeout_ns;
+  if (!conn_is_alive(c) || !conn_awake(c))
+    return c->q->cfg.idle_timeout_ns;
+  return conn_idle_timeout_ns(conn_ng(c));
 }
 
 uint64_t rn_quic_conn_born_ns(const struct rn_quic_conn *c) { return c->born_ns; }
@@ -44,25 +51,27 @@ uint64_t rn_quic_conn_least_rtt_ns(const struct rn_quic_conn *c) {
 }
 
 uint64_t rn_quic_stream_credit_end(const struct rn_quic_stream *s) {
-  const ngtcp2_strm *strm =
-      s->conn->ng != NULL && !s->brief ? ngtcp2_conn_find_stream(s->conn->ng, s->id) : NULL;
+  const ngtcp2_strm *strm = conn_has_state(s->conn) && !s->brief
+                                ? ngtcp2_conn_find_stream(conn_ng(s->conn), s->id)
+                                : NULL;
   return strm != NULL ? strm->tx.max_offset : 0;
 }
 
 void rn_quic_conn_probe(struct rn_quic_conn *c) {
   if (c->state != CONN_READY || !conn_awake(c))
     return;
-  if (c->ng->pktns.rtb.probe_pkt_left == 0)
-    c->ng->pktns.rtb.probe_pkt_left = 1;
+  if (conn_ng(c)->pktns.rtb.probe_pkt_left == 0)
+    conn_ng(c)->pktns.rtb.probe_pkt_left = 1;
   conn_mark_dirty(c);
 }
 
 bool rn_quic_has_unsent(const struct rn_quic *q) {
   for (uint32_t i = 0; i < q->conn_fresh; i++) {
     const struct rn_quic_conn *c = &q->conns[i];
-    if (c->state == CONN_READY && c->ng != NULL &&
-        (!rn_list_empty(&c->ready) || c->frames != NULL || c->ng->pktns.tx.frq != NULL ||
-         !ngtcp2_pq_empty(&c->ng->tx.strmq)))
+    if (c->state == CONN_READY && conn_has_state(c) &&
+        (!rn_list_empty(&c->ready) || c->frames != NULL ||
+         (c->fast == NULL &&
+          (conn_ng(c)->pktns.tx.frq != NULL || !ngtcp2_pq_empty(&conn_ng(c)->tx.strmq)))))
       return true;
   }
   return false;
@@ -92,8 +101,8 @@ static bool has_sign(struct rn_quic *q, const struct rn_path *path, uint64_t sin
 }
 
 void liveness_dialled(struct rn_quic_conn *c) {
-  if (ngtcp2_conn_get_remote_transport_params(c->ng)->max_idle_timeout == 0)
-    c->ng->local.transport_params.max_idle_timeout = c->q->cfg.idle_timeout_ns;
+  if (ngtcp2_conn_get_remote_transport_params(conn_ng(c))->max_idle_timeout == 0)
+    conn_ng(c)->local.transport_params.max_idle_timeout = c->q->cfg.idle_timeout_ns;
   liveness_note_sign(c->q, &(struct rn_path){ .remote = c->path.remote });
 }
 
@@ -158,8 +167,9 @@ enum rn_quic_verdict rn_quic_doubt_watch(struct rn_quic_doubt *d, struct rn_quic
 bool rn_quic_stream_is_acknowledged(const struct rn_quic_stream *s) {
   if (s->heard || s->acked > 0)
     return s->heard || !brief_stream_waits(s);
-  const ngtcp2_strm *strm =
-      s->conn->ng != NULL && !s->brief ? ngtcp2_conn_find_stream(s->conn->ng, s->id) : NULL;
+  const ngtcp2_strm *strm = conn_has_state(s->conn) && !s->brief
+                                ? ngtcp2_conn_find_stream(conn_ng(s->conn), s->id)
+                                : NULL;
   return strm != NULL && (strm->flags & NGTCP2_STRM_FLAG_ANY_ACKED) != 0;
 }
 

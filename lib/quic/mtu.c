@@ -75,7 +75,7 @@ void rn_quic_mtu_refused(struct rn_quic *q, const struct rn_addr *remote, uint32
 /* The hint that says why this packet was lost, or NULL. */
 static const struct mtu_hint *explain(struct rn_quic_conn *c, const ngtcp2_rtb_entry *lost) {
   const struct mtu_hint *h = hint_for(c->q, &c->path.remote);
-  const ngtcp2_cid *dcid = &c->ng->dcid.current.cid;
+  const ngtcp2_cid *dcid = &conn_ng(c)->dcid.current.cid;
   if (!rn_addr_eq(&h->remote, &c->path.remote) || h->at_ns < lost->ts ||
       lost->pktlen < h->too_long || (h->quoted && memcmp(h->dcid, dcid->data, dcid->datalen) != 0))
     return NULL;
@@ -128,12 +128,13 @@ void mtu_plan(ngtcp2_conn *ng, size_t most) {
 /* Begins a search, in place of one that is in progress. too_long: sizes from this one on are known
  * to fail; 0: none is. shortest: one byte less is said to work. */
 static void search(struct rn_quic_conn *c, size_t too_long, bool shortest) {
-  ngtcp2_conn_stop_pmtud(c->ng);
-  if (c->ng->pv != NULL && (c->ng->pv->flags & NGTCP2_PV_FLAG_FALLBACK_PRESENT) != 0)
+  ngtcp2_conn_stop_pmtud(conn_ng(c));
+  if (conn_ng(c)->pv != NULL && (conn_ng(c)->pv->flags & NGTCP2_PV_FLAG_FALLBACK_PRESENT) != 0)
     return; /* the peer has moved: ngtcp2 searches when the new path is validated */
   c->mtu.too_long = (uint16_t)too_long;
   c->mtu.shortest = shortest;
-  (void)ngtcp2_conn_start_pmtud(c->ng); /* without memory, the size stays until the next search */
+  (void)ngtcp2_conn_start_pmtud(
+      conn_ng(c)); /* without memory, the size stays until the next search */
 }
 
 /* ---- acknowledgements and losses ---- */
@@ -143,8 +144,7 @@ void mtu_acked(ngtcp2_conn *ng, size_t len);
 void mtu_acked(ngtcp2_conn *ng, size_t len) {
   struct rn_quic_conn *c = ng->user_data;
   struct conn_mtu *m = &c->mtu;
-  if (len >= m->lost_bytes)
-    m->losses = 0;
+  mtu_has_arrived(c, len);
   if (clock_ns(c->q) < m->search_ns || ng->pmtud != NULL || ng->local.settings.no_pmtud ||
       !c->confirmed)
     return;
@@ -156,15 +156,16 @@ void mtu_acked(ngtcp2_conn *ng, size_t len) {
  * but no bursts of that size, would fail again at once. */
 static void fall(struct rn_quic_conn *c, size_t too_long, bool shortest) {
   struct conn_mtu *m = &c->mtu;
-  c->ng->dcid.current.max_udp_payload_size = c->ng->cstat.max_tx_udp_payload_size = BASE_BYTES;
+  conn_ng(c)->dcid.current.max_udp_payload_size = conn_ng(c)->cstat.max_tx_udp_payload_size =
+      BASE_BYTES;
   c->q->stats.mtu_lowered++;
   /* The losses were no congestion: slow start again, from the window that they have left. */
-  if (c->ng->cc_algo != NGTCP2_CC_ALGO_BBR) {
-    c->ng->cstat.ssthresh = UINT64_MAX;
-    c->ng->cstat.congestion_recovery_start_ts = clock_ns(c->q);
+  if (conn_ng(c)->cc_algo != NGTCP2_CC_ALGO_BBR) {
+    conn_ng(c)->cstat.ssthresh = UINT64_MAX;
+    conn_ng(c)->cstat.congestion_recovery_start_ts = clock_ns(c->q);
   }
   m->losses = 0;
-  m->round_from = c->ng->pktns.tx.last_pkt_num + 1;
+  m->round_from = conn_ng(c)->pktns.tx.last_pkt_num + 1;
   m->round_losses = ROUND_LOSSES; /* packets that are still in flight say nothing new */
   m->pause_s = PAUSE_FIRST_S;
   search(c, too_long, shortest);
@@ -174,7 +175,7 @@ static void fall(struct rn_quic_conn *c, size_t too_long, bool shortest) {
 static bool is_black_hole(struct rn_quic_conn *c, const ngtcp2_rtb_entry *lost) {
   struct conn_mtu *m = &c->mtu;
   if (lost->hd.pkt_num >= m->round_from) {
-    m->round_from = c->ng->pktns.tx.last_pkt_num + 1;
+    m->round_from = conn_ng(c)->pktns.tx.last_pkt_num + 1;
     m->round_losses = 0;
   }
   if (m->round_losses == ROUND_LOSSES)
@@ -182,13 +183,13 @@ static bool is_black_hole(struct rn_quic_conn *c, const ngtcp2_rtb_entry *lost) 
   m->round_losses++;
   m->lost_bytes = (uint16_t)(m->losses == 0 ? lost->pktlen : least(lost->pktlen, m->lost_bytes));
   if (++m->losses > 1)
-    m->wary_ns = clock_ns(c->q) + RECENT_PTOS * ngtcp2_conn_get_pto(c->ng);
+    m->wary_ns = clock_ns(c->q) + RECENT_PTOS * ngtcp2_conn_get_pto(conn_ng(c));
   return m->losses == HOLE_LOSSES;
 }
 
 /* With a hint, the search need not try this size twice more. */
 static void probe_lost(struct rn_quic_conn *c, const ngtcp2_rtb_entry *lost) {
-  ngtcp2_pmtud *in_progress = c->ng->pmtud;
+  ngtcp2_pmtud *in_progress = conn_ng(c)->pmtud;
   if (in_progress == NULL || lost->pktlen != ngtcp2_pmtud_probelen(in_progress))
     return;
   const struct mtu_hint *h = explain(c, lost);
@@ -221,7 +222,7 @@ void mtu_lost(ngtcp2_conn *ng, const ngtcp2_rtb_entry *lost) {
 /* Our last ACK may have been in a long packet, so it goes out again. Not an old one: the peer would
  * take its age for the round trip. */
 void mtu_expired(struct rn_quic_conn *c) {
-  ngtcp2_conn *ng = c->ng;
+  ngtcp2_conn *ng = conn_ng(c);
   ngtcp2_acktr *received = &ng->pktns.acktr;
   if (ng->pktns.rtb.probe_pkt_left == 0 || ng->dcid.current.max_udp_payload_size == BASE_BYTES ||
       clock_ns(c->q) - c->heard_ns > RECENT_PTOS * ngtcp2_conn_get_pto(ng))
@@ -232,7 +233,7 @@ void mtu_expired(struct rn_quic_conn *c) {
 }
 
 size_t mtu_wary(const struct rn_quic_conn *c) {
-  const ngtcp2_pktns *packets = &c->ng->pktns;
+  const ngtcp2_pktns *packets = &conn_ng(c)->pktns;
   const bool must_arrive =
       packets->rtb.probe_pkt_left > 0 || packets->acktr.first_unacked_ts != UINT64_MAX;
   return must_arrive ? BASE_BYTES : c->q->cfg.max_udp_payload;

@@ -13,7 +13,7 @@ void newtoken_send(struct rn_quic_conn *c) {
   q->rand(q->rand_ctx, rnd, sizeof(rnd));
   rn_token_new_make(epochs_address_now(q), wall_ns(q), &c->path.remote, rnd, token);
   /* If there is no memory for it, the client will be asked for a Retry. That is all. */
-  if (ngtcp2_conn_submit_new_token(c->ng, token, sizeof(token)) == 0)
+  if (ngtcp2_conn_submit_new_token(conn_ng(c), token, sizeof(token)) == 0)
     q->stats.address_token_sent++;
 }
 

@@ -49,19 +49,20 @@ static inline bool order_is_small(const struct rn_quic_stream *s) {
 
 /* Call when it is the turn of a small message. */
 static inline void order_sends_small(struct rn_quic_conn *c) {
-  if (c->ng->cstat.bytes_in_flight >= ORDER_QUEUE_BYTES)
+  if (conn_ng(c)->cstat.bytes_in_flight >= ORDER_QUEUE_BYTES)
     c->mixed_until_ns = clock_ns(c->q) + ORDER_MIXED_NS;
 }
 
 /* With this many bytes in flight, large messages wait. */
 static inline uint64_t order_window(const struct rn_quic_conn *c) {
-  if (clock_ns(c->q) >= c->mixed_until_ns || c->ng->cstat.min_rtt == UINT64_MAX)
+  if (clock_ns(c->q) >= c->mixed_until_ns || conn_ng(c)->cstat.min_rtt == UINT64_MAX)
     return UINT64_MAX;
-  return ORDER_QUEUE_BYTES + (c->ng->cstat.min_rtt + 1) * ORDER_BYTES_PER_NS;
+  return ORDER_QUEUE_BYTES + (conn_ng(c)->cstat.min_rtt + 1) * ORDER_BYTES_PER_NS;
 }
 
 /* Whether s has to wait for an acknowledgement, although the congestion window may have room. */
 static inline bool order_holds_back(const struct rn_quic_stream *s) {
   const struct rn_quic_conn *c = s->conn;
-  return c->ng->cstat.bytes_in_flight >= order_window(c) && order_unsent(s) > ORDER_LARGE_BYTES;
+  return conn_ng(c)->cstat.bytes_in_flight >= order_window(c) &&
+         order_unsent(s) > ORDER_LARGE_BYTES;
 }

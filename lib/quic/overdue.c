@@ -75,7 +75,7 @@ static bool is_sent(const struct rn_quic_stream *s) { return s->head == NULL || 
 
 static void overdue_forget(struct rn_quic_stream *s) {
   struct rn_quic_conn *c = s->conn;
-  ngtcp2_conn_set_stream_user_data(c->ng, s->id, NULL);
+  ngtcp2_conn_set_stream_user_data(conn_ng(c), s->id, NULL);
   c->q->stats.streams_forgotten++;
   c->streams_withheld++; /* the peer may open a new stream in its place */
   c->forgotten++;

@@ -68,7 +68,7 @@ uint64_t pace_window(const struct rn_quic_config *cfg, uint64_t window) {
 /* How much credit is given at a time. ngtcp2 tells the peer of new credit only when it exceeds a
  * quarter of the window. */
 static uint64_t next_credit(const struct rn_quic_stream *s) {
-  const ngtcp2_transport_params *p = ngtcp2_conn_get_local_transport_params2(s->conn->ng);
+  const ngtcp2_transport_params *p = ngtcp2_conn_get_local_transport_params2(conn_ng(s->conn));
   const uint64_t window =
       s->local ? p->initial_max_stream_data_bidi_local : p->initial_max_stream_data_bidi_remote;
   return s->own_credit <= window / 4 ? s->own_credit : window / 4 + 1;
@@ -82,7 +82,7 @@ static uint64_t due_ns(const struct rn_quic_stream *s) {
 
 static void give(struct rn_quic_stream *s, uint64_t n) {
   s->own_credit -= (uint32_t)n;
-  ngtcp2_conn_extend_max_stream_offset(s->conn->ng, s->id, n);
+  ngtcp2_conn_extend_max_stream_offset(conn_ng(s->conn), s->id, n);
 }
 
 /* Gives the peer the credit that the rate allows now. If some is left, s waits. */

@@ -80,7 +80,7 @@ int rn_quic_conn_migrate(struct rn_quic_conn *c, uint64_t now_ns, const struct r
   struct native_path np;
   path_to_native(&to, &np);
   c->steady = false;
-  if (ngtcp2_conn_initiate_immediate_migration(c->ng, &np.path, now_ns) != 0)
+  if (ngtcp2_conn_initiate_immediate_migration(conn_ng(c), &np.path, now_ns) != 0)
     return RN_ERR_STATE;
   path_adopt(c, &np.path);
   conn_mark_dirty(c);

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "quic/fast/fast.h"
 #include "quic/qlog_priv.h"
 #include "quic/quic_priv.h"
 
@@ -55,6 +56,8 @@ int rn_quic_qlog_start(struct rn_quic *q, uint64_t now_ns, uint64_t number,
   rn_wheel_set_now(q->wheel, now_ns);
   if (!conn_awake(c))
     return RN_ERR_LIMIT;
+  if (c->fast != NULL)
+    fast_leave(c, FAST_LEFT_UPKEEP);
   q->qlog = (struct qlog){ .sink = sink, .conn = c, .start_ns = now_ns };
   c->logged = true;
   head(c);
@@ -115,9 +118,9 @@ void qlog_moved(struct rn_quic_stream *s, const char *from, const char *to, size
 
 void qlog_metrics(struct rn_quic_conn *c) {
   ngtcp2_conn_info i;
-  if (c->ng == NULL)
+  if (!conn_has_state(c))
     return;
-  ngtcp2_conn_get_conn_info(c->ng, &i);
+  ngtcp2_conn_get_conn_info(conn_ng(c), &i);
   record(c->q,
          "\x1e{\"time\":%.6f,\"name\":\"recovery:metrics_updated\",\"data\":{\"smoothed_rtt\":%.3f,"
          "\"min_rtt\":%.3f,\"latest_rtt\":%.3f,"

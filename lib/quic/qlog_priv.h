@@ -10,5 +10,5 @@ void qlog_datagram(struct rn_quic_conn *c, const char *what, size_t len, uint8_t
 /* Bytes of a stream, from one of "application", "transport" and "network" to another. */
 void qlog_moved(struct rn_quic_stream *s, const char *from, const char *to, size_t len, bool fin);
 void qlog_metrics(struct rn_quic_conn *c);
-/* c->ng is gone. Call this for every connection, logged or not. */
+/* ngtcp2's state is gone. Call this for every connection, logged or not. */
 void qlog_ended(struct rn_quic_conn *c, const struct rn_quic_close *why);

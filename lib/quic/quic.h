@@ -234,6 +234,7 @@ struct rn_quic_config {
   /* Choose the ALPN name rpcnet/1 if a client offers it. Its streams have blocks:
    * wire/context.h. */
   bool accept_blocks;
+  bool no_fast_paths;   /* of this endpoint (fast/fast.h), and of its owner */
   bool enforces_expiry; /* of peers' certificates, on open connections too: aging/lifetime.h */
 };
 
@@ -260,8 +261,8 @@ size_t rn_quic_footprint(const struct rn_quic_limits *lim);
  * RN_ERR_INVAL or RN_ERR_CRYPTO; after an error there is nothing to release. */
 int rn_quic_init(void *mem, const struct rn_quic_params *p, struct rn_quic **out);
 
-/* New values apply to connections made after the call, and enforces_expiry to all. RN_OK, or
- * RN_ERR_INVAL with nothing changed. */
+/* New values apply to connections made after the call, and enforces_expiry and no_fast_paths to
+ * all. RN_OK, or RN_ERR_INVAL with nothing changed. */
 int rn_quic_configure(struct rn_quic *q, const struct rn_quic_config *cfg);
 
 /* Sets the wall clock. Tokens carry its time, because other nodes read them, and so do we after a

@@ -17,6 +17,7 @@
  *   seg.c        send segments
  *   segwait.c    streams that wait for send segments
  *   room.c       ends connections that hold most of a pool that is short
+ *   fast/        the fast path, for connections that carry only small calls
  *   quirks/      what we do because of ngtcp2: quirks.h lists the files
  *   overdue.c    streams on which nothing moves any more
  *   tx.c         ready streams -> packets
@@ -36,6 +37,7 @@
 #include "quic/inspect.h"
 #include "quic/mtu.h"
 #include "quic/quic.h"
+#include "quic/stream_priv.h"
 #include "quic/packet/retry.h"
 #include "quic/crypto/secret.h"
 #include "quic/tls/tls.h"
@@ -76,97 +78,6 @@ struct native_path {
   ngtcp2_path path; /* points into the two above: fill, use, do not copy */
 };
 
-/* One piece of a stream's send queue: bytes of its own, or a reference with a release function. */
-struct seg {
-  struct seg *next;
-  const uint8_t *base;
-  union {
-    uint64_t end;           /* stream offset after the last byte */
-    struct {                /* in conn->frames and conn->flights */
-      uint32_t frame_bytes; /* of the frame that begins here; 0: none does */
-      uint32_t streams;     /* new streams that the peer may open once this is sent */
-    };
-  };
-  union {
-    struct {
-      void (*release)(void *arg);
-      void *arg;
-    };
-    struct rn_list flight; /* in conn->flights, if this is a packet's first segment */
-  };
-  uint32_t len;
-  uint16_t cap; /* of bytes[]; 0 for a reference */
-  bool counted; /* a reference that is a part of rn_quic.lent_bytes */
-  bool capped;  /* it counts as LOAN_CAP_BYTES */
-  _Alignas(8) uint8_t bytes[];
-};
-
-struct rn_quic_stream {
-  /* Send side, touched per write and per packet. Zero at first, down to own_credit. */
-  struct seg *head; /* oldest not acknowledged; NULL: nothing queued */
-  struct seg *tail;
-  struct seg *cur; /* holds the next byte to send; NULL: all sent */
-  uint32_t cur_off;
-  bool fin_queued : 1;
-  bool fin_sent : 1;
-  bool write_closed : 1; /* reset by us, or STOP_SENDING by the peer */
-  bool blocked : 1;      /* by flow control: in conn->blocked or conn->starved */
-  bool want_writable : 1;
-  bool rx_done : 1;
-  bool local : 1;
-  bool shares : 1; /* its segments count against the share of payer, and are refused above it */
-  bool reset_sent : 1;
-  bool stop_sent : 1;
-  bool whole : 1;             /* rn_quic_stream_keep_whole */
-  bool brief : 1;             /* ngtcp2 does not know it: brief.c */
-  bool owing : 1;             /* pace.c: in conn->owing */
-  bool early : 1;             /* client: it was opened before the handshake was complete */
-  bool held : 1;              /* server: early.c keeps its bytes until the handshake is complete */
-  bool breaks_off : 1;        /* rn_quic_stream_break_off_with */
-  bool heard : 1;             /* bytes of it have come in order */
-  bool reset_told : 1;        /* overdue.c: the application was told that the peer has reset it */
-  bool unsent : 1;            /* counted in the gauge answers_unsent */
-  bool stops : 1;             /* rn_quic_stream_stop_after_answer */
-  bool overtook : 1;          /* order.c: it went ahead of a stream with much more to send */
-  bool watched : 1;           /* rn_quic_stream_watch */
-  bool evicted : 1;           /* room.c: it ends with the next rn_quic_tx */
-  bool is_long : 1;           /* rn_quic_stream_announce */
-  unsigned int still : 3;     /* overdue.c: checks since anything moved */
-  unsigned int kept_bits : 5; /* rn_quic_stream_keeps: the logarithm of the bytes */
-  uint16_t payer;             /* slot of the connection whose share its segments count against */
-  uint16_t caller;            /* rn_quic_stream_set_caller: a hash of the key; 0: none */
-  unsigned int peer_code : 8; /* rn_quic_stream_peer_code */
-  unsigned int seen_acked : 24; /* overdue.c: `acked` at the last check, modulo 2^24 */
-  uint64_t queued_end;          /* stream offset after the last byte queued */
-  uint64_t acked;               /* stream offset below which all is acknowledged */
-  void *user;
-  uint64_t pace_ns;    /* max_stream_bandwidth: nothing is sent before this time */
-  uint64_t credit_ns;  /* pace.c: the credit given so far uses up the rate until this time */
-  uint32_t rx_bytes;   /* bytes received; unless it is brief, only until it is large */
-  uint32_t own_credit; /* bytes that the application took, not yet given back as credit */
-
-  struct rn_list ready_node; /* in conn->ready, blocked, starved or paced, or linked to itself */
-  const struct rn_quic_stream_events *ev;
-  void *owner; /* first argument of ev's functions */
-  int64_t id;
-  struct rn_quic_conn *conn;
-  struct rn_list conn_node; /* in conn->streams */
-  union {
-    struct rn_quic_stream *brief_next; /* brief: the next stream in its cell of rn_quic.brief */
-    struct rn_list credit_node;        /* owing: in conn->owing */
-  };
-  /* In conn->seg_waiting; after FIN is queued, in conn->unfinished, stopping, stopped or complete;
-   * or linked to itself. */
-  struct rn_list wait_node;
-  union {
-    struct {               /* seg_waiting */
-      uint32_t wait_bytes; /* of the refused write */
-      uint32_t seg_look;   /* rn_quic.seg_look when segwait.c last checked it */
-    };
-    uint64_t end_ns; /* unfinished, stopping, stopped: since when */
-  };
-};
-
 enum conn_state {
   CONN_FREE,
   CONN_HANDSHAKE,
@@ -189,25 +100,10 @@ struct mtu_hint {
 #define CONN_GEN_MASK 0xffffffu /* of rn_quic_conn.gen: what a connection ID has room for */
 
 struct rn_quic_conn {
-  ngtcp2_conn *ng;       /* NULL while packed, and in CLOSING, DRAINING, FREE */
-  struct packed *packed; /* pack.c: READY, but nothing happens; NULL: it is not packed */
-  uint64_t woke_bytes;   /* pack.c: 1 + its bytes of streams when it was last unpacked */
-  uint64_t pack_at_ns;   /* after packing failed: the time of the next try */
-  uint64_t trim_at_ns;   /* pack.c: ngtcp2's pools are not emptied again before this time */
-  uint32_t granted;      /* bytes of memory that conn_unpack has asked for already */
-  uint32_t lead_bytes;   /* order.c: what overtaking streams have sent more than the others */
+  /* What a small call needs comes first, up to the first fields of `tls`. */
+  _Alignas(64) struct fast *fast; /* fast/fast.h; NULL: it is on the general path */
   struct rn_quic *q;
   struct rn_list dirty_node;
-  struct heavy_queue heavy;
-  struct rn_list ready;   /* streams with bytes to send */
-  struct rn_list blocked; /* streams that the connection's flow control stopped */
-  struct rn_list starved; /* streams that their own flow control stopped */
-  struct rn_list paced;   /* streams that max_stream_bandwidth stopped */
-  struct rn_list owing;   /* streams whose credit max_stream_bandwidth holds back */
-  struct rn_list streams; /* all */
-  const struct rn_quic_stream_events *stream_ev; /* of streams that will be opened */
-  void *stream_owner;
-  struct rn_timer timer;
   uint32_t slot;
   uint32_t gen;
   uint8_t state; /* enum conn_state; written by conn_set_state only */
@@ -229,31 +125,66 @@ struct rn_quic_conn {
   /* There was no memory to hand over a brief stream, or to keep early data: conn_settle ends the
    * connection. */
   bool no_memory : 1;
-  bool early_counted : 1; /* early_count has counted what became of the client's early data */
-  bool got_token : 1;     /* client: the server's NEW_TOKEN is kept */
-  bool steady : 1;        /* steady.h: found to be so, and nothing has happened since */
-  bool cid_known : 1;     /* ngtcp2 has taken a packet for `cid`, and still has that ID */
-  bool is_owed : 1;       /* overdue.c: it awaited a response when the drain began */
-  bool is_proxy : 1;      /* room.c: a call has named its caller */
-  bool evicts : 1;        /* room.c: some of its streams are `evicted` */
-  bool has_expired : 1;   /* lifetime.c: the client's certificate, as the server has found */
+  bool early_counted : 1;   /* early_count has counted what became of the client's early data */
+  bool got_token : 1;       /* client: the server's NEW_TOKEN is kept */
+  bool steady : 1;          /* steady.h: found to be so, and nothing has happened since */
+  bool cid_known : 1;       /* ngtcp2 has taken a packet for `cid`, and still has that ID */
+  bool is_owed : 1;         /* overdue.c: it awaited a response when the drain began */
+  bool is_proxy : 1;        /* room.c: a call has named its caller */
+  bool evicts : 1;          /* room.c: some of its streams are `evicted` */
+  bool has_expired : 1;     /* lifetime.c: the client's certificate, as the server has found */
+  bool has_small_calls : 1; /* the last message was one of brief.c */
   uint8_t cid[RN_CID_BYTES];
-  int64_t untaken_id; /* rn_quic_close.untaken_id: a server's own; after the end, the peer's */
+
+  struct rn_path path; /* the one in use */
+  uint64_t heard_ns;   /* when the last datagram was read */
+  int64_t untaken_id;  /* rn_quic_close.untaken_id: a server's own; after the end, the peer's */
+
+  struct seg *frames, *frames_end; /* brief.c: frames to send; the last segment of them */
+  struct rn_list flights;          /* brief.c: sent frames, by packet, that are not acknowledged */
+  struct rn_list complete;         /* brief.c: streams that end before the next frame is sent */
+  struct rn_list ready;            /* streams with bytes to send */
+
+  struct rn_list streams;                        /* all */
+  const struct rn_quic_stream_events *stream_ev; /* of streams that will be opened */
+  void *stream_owner;
+  uint32_t brief_count;      /* streams that only brief.c knows */
+  uint32_t streams_withheld; /* closed streams of the peer, not yet given back as credit */
+  uint64_t read_bytes; /* acknowledged bytes of the segments that count against this connection */
+  uint64_t keep_alive_ns; /* 0: none */
+  void *user;
+
+  struct rn_list unfinished; /* the peer's streams that we answered and it did not end */
+  struct rn_list stopping;   /* the same, if the peer is to be stopped soon */
+  struct rn_list stopped;    /* the same, after STOP_SENDING */
+  uint64_t look_ns;          /* overdue.c: when to look at all streams next; 0: there are none */
+  /* Only conn_ng reads this. NULL while fast or packed, and in CLOSING, DRAINING, FREE. */
+  ngtcp2_conn *ng_held;
+
+  struct heavy_queue heavy;
+  struct rn_tls_conn tls;
+
+  struct packed *packed;  /* pack.c: READY, but nothing happens; NULL: it is not packed */
+  uint64_t woke_bytes;    /* pack.c: 1 + its bytes of streams when it was last unpacked */
+  uint64_t pack_at_ns;    /* after packing failed: the time of the next try */
+  uint64_t trim_at_ns;    /* pack.c: ngtcp2's pools are not emptied again before this time */
+  uint32_t granted;       /* bytes of memory that conn_unpack has asked for already */
+  uint32_t lead_bytes;    /* order.c: what overtaking streams have sent more than the others */
+  struct rn_list blocked; /* streams that the connection's flow control stopped */
+  struct rn_list starved; /* streams that their own flow control stopped */
+  struct rn_list paced;   /* streams that max_stream_bandwidth stopped */
+  struct rn_list owing;   /* streams whose credit max_stream_bandwidth holds back */
+  struct rn_timer timer;
   uint64_t close_code;
   const char *close_pool;     /* rn_quic_close.pool */
   uint64_t pace_at_ns;        /* when to call pace_wake; UINT64_MAX: never */
-  uint32_t streams_withheld;  /* closed streams of the peer, not yet given back as credit */
   struct rn_list credit_node; /* in rn_quic.credit_queue, or linked to itself */
-  void *user;
-  struct rn_tls_conn tls;
 
-  uint64_t keep_alive_ns; /* 0: none */
   uint64_t born_ns;
   uint32_t oldest_epoch; /* of the secret; the peer has no connection ID of an older one */
+  uint32_t forgotten;    /* streams that ignored STOP_SENDING: only ngtcp2 still has them */
   uint64_t expired_ns;   /* has_expired: since when */
-  uint64_t heard_ns;     /* when the last datagram was read */
-  struct rn_path path;   /* the one in use; sockaddr form beside it to compare quickly */
-  union sockaddr_any path_local, path_remote;
+  union sockaddr_any path_local, path_remote; /* `path` in this form, to compare quickly */
   struct conn_mtu mtu;
   struct rn_quic_floor floor;
 
@@ -266,6 +197,8 @@ struct rn_quic_conn {
   struct seg *close_pkt; /* CLOSING: the datagram to repeat */
   uint32_t close_rx;     /* datagrams received since */
   bool close_send;
+  uint8_t fast_delay; /* handover.c: grows with each stay on the fast path that was too short */
+  uint16_t fast_wait; /* handover.c: visits before it tries to enter again */
 
   struct rn_list early_pieces; /* early.c: bytes that wait for the end of the handshake */
   uint64_t ready_ns;           /* when the handshake was completed */
@@ -280,24 +213,13 @@ struct rn_quic_conn {
 
   struct rn_list seg_waiting; /* streams whose write was refused for lack of segments */
   struct rn_list queue_node;  /* seg_waiting not empty: in rn_quic.seg_queue or seg_seen */
-  uint64_t read_bytes; /* acknowledged bytes of the segments that count against this connection */
-  uint64_t read_ns;    /* room.c: time of the last check whether the peer reads; 0: never */
-  uint64_t read_seen;  /* room.c: read_bytes then */
+  uint64_t read_ns;           /* room.c: time of the last check whether the peer reads; 0: never */
+  uint64_t read_seen;         /* room.c: read_bytes then */
 
-  struct rn_list unfinished; /* the peer's streams that we answered and it did not end */
-  struct rn_list stopping;   /* the same, if the peer is to be stopped soon */
-  struct rn_list stopped;    /* the same, after STOP_SENDING */
-  uint32_t forgotten; /* the same, if the peer ignored that: only ngtcp2 still has these streams */
-  uint64_t look_ns;   /* overdue.c: when to look at all streams next; 0: there are none */
-
-  struct seg *frames, *frames_end; /* brief.c: frames to send; the last segment of them */
-  struct rn_list flights;          /* brief.c: sent frames, by packet, that are not acknowledged */
-  struct rn_list complete;         /* brief.c: streams that end before the next frame is sent */
-  uint64_t brief_ns;               /* brief.c: when it last took a frame */
-  uint32_t brief_count;            /* streams that only brief.c knows */
-  uint32_t unacked_bytes;          /* brief.c: of the packets that wait for our ACK */
-  uint16_t missing;                /* brief.c: changes with each gap in the peer's packet numbers */
-  uint16_t wary_packets;           /* brief.c: until the last gap is forgotten */
+  uint64_t brief_ns;      /* brief.c: when it last took a frame */
+  uint32_t unacked_bytes; /* brief.c: of the packets that wait for our ACK */
+  uint16_t missing;       /* brief.c: changes with each gap in the peer's packet numbers */
+  uint16_t wary_packets;  /* brief.c: until the last gap is forgotten */
 
   struct rn_list linger_node; /* CLOSING, DRAINING: in rn_quic.lingering */
   uint32_t free_next;         /* FREE: next free slot */
@@ -343,6 +265,11 @@ struct rn_quic {
   uint8_t *plain; /* conn_mem.c: RN_QUIC_PLAIN_BYTES, to which ngtcp2 decrypts */
   ngtcp2_callbacks cb_server, cb_client;
 
+  struct fast_tables { /* fast/due.c */
+    uint64_t *due_ns;  /* by slot; 0: no time is set */
+    struct fast_group *groups;
+    uint32_t key_bytes; /* rn_packet_key_bytes */
+  } fast;
   struct backlog backlog;
   struct heavy heavy;
   uint64_t answered_ns; /* when any connection that we dialled last read a datagram */
@@ -420,6 +347,20 @@ struct rn_quic {
 /* The time of the call in progress. */
 static inline uint64_t clock_ns(const struct rn_quic *q) { return rn_wheel_now(q->wheel); }
 
+ngtcp2_conn *conn_ng_of_fast(const struct rn_quic_conn *c);
+
+/* The only way to ngtcp2's state of c. It first ends the fast path, which would otherwise go on
+ * with the same packet numbers. The result is valid until rn_quic_tx has visited c. NULL: c is
+ * packed, or has ended. */
+static inline ngtcp2_conn *conn_ng(const struct rn_quic_conn *c) {
+  return __builtin_expect(c->ng_held != NULL, 1) ? c->ng_held : conn_ng_of_fast(c);
+}
+
+/* Whether c is on either path: it is not packed, and has not ended. */
+static inline bool conn_has_state(const struct rn_quic_conn *c) {
+  return c->fast != NULL || c->ng_held != NULL;
+}
+
 /* conn.c */
 /* The verdict on an Initial's token. conn_accept reads odcid only with TOKEN_RETRY. */
 enum token_verdict { TOKEN_NONE, TOKEN_RETRY, TOKEN_ADDRESS, TOKEN_BAD };
@@ -446,6 +387,13 @@ void conn_new_cid(struct rn_quic *q, uint32_t slot, uint32_t gen, ngtcp2_cid *ou
 void conn_note_reset_token(struct rn_quic_conn *c, const uint8_t token[16], bool active);
 /* What ngtcp2 knows of c; false: c has ended. */
 bool conn_info(const struct rn_quic_conn *c, ngtcp2_conn_info *out);
+/* The peer has given credit for new streams. */
+static inline void conn_tell_streams(struct rn_quic_conn *c) {
+  if (c->want_streams && c->state == CONN_READY) {
+    c->want_streams = false;
+    c->q->ev->streams_available(c->q->app, c);
+  }
+}
 /* Drops a datagram for a connection that has ended. Answers some of them with the
  * CONNECTION_CLOSE. */
 void conn_rx_closed(struct rn_quic_conn *c);
@@ -459,6 +407,8 @@ static inline uint64_t conn_streams(const struct rn_quic_conn *c) {
 void liveness_note_sign(struct rn_quic *q, const struct rn_path *path);
 /* The handshake of a connection that we dialled is complete. */
 void liveness_dialled(struct rn_quic_conn *c);
+/* The idle timeout that holds (RFC 9000 section 10.1); 0: none. */
+uint64_t conn_idle_timeout_ns(const ngtcp2_conn *ng);
 /* These write and read rn_quic_close.untaken_id, as the reason phrase of a close. */
 void liveness_close_reason(const struct rn_quic_conn *c, ngtcp2_ccerr *out);
 void liveness_read_close(const struct rn_quic_conn *c, const ngtcp2_ccerr *e,
@@ -553,6 +503,10 @@ void conn_mem_init(struct rn_quic_conn *c);
 /* A block for pack.c. No share limits it, because pack.c frees more than that right afterwards.
  * NULL: there is no memory. */
 void *conn_mem_spare(struct rn_quic_conn *c, size_t size);
+/* A block of the heap that counts against c, but is not in its list. bytes: a multiple of 64, to
+ * which the block is aligned. NULL: there is no memory. */
+void *conn_mem_bare(struct rn_quic_conn *c, size_t bytes);
+void conn_mem_free_bare(struct rn_quic_conn *c, void *mem);
 struct conn_block {
   void *mem;
   size_t bytes; /* that it has room for, a multiple of 8 */
@@ -652,14 +606,18 @@ uint64_t pack_watch(struct rn_quic_conn *c, uint64_t at_ns);
 /* While more than half of the heap is in use, has rn_quic_tx visit connections that can be packed
  * soon. */
 void pack_sooner(struct rn_quic *q);
+/* The silence after which a connection without streams is packed now; 0: none is. */
+uint64_t pack_after_ns(const struct rn_quic *q);
+/* Whether ngtcp2's pools of c have grown, so that pack_watch waits for a moment to empty them. */
+bool pack_has_grown(const struct rn_quic_conn *c);
 /* Unpacks c; call it through conn_awake. False: there is no memory; the timer tries again. */
 bool conn_unpack(struct rn_quic_conn *c);
-/* Whether c->ng can be used, for a connection that is alive. */
+/* Whether conn_ng can be used, for a connection that is alive. */
 static inline bool conn_awake(struct rn_quic_conn *c) {
-  return c->packed == NULL || conn_unpack(c);
+  return conn_has_state(c) || c->packed == NULL || conn_unpack(c);
 }
 static inline bool conn_is_alive(const struct rn_quic_conn *c) {
-  return c->ng != NULL || c->packed != NULL;
+  return conn_has_state(c) || c->packed != NULL;
 }
 /* The values that ngtcp2 reported when c was packed. */
 const ngtcp2_conn_info *packed_info(const struct rn_quic_conn *c);
@@ -673,6 +631,16 @@ void path_adopt(struct rn_quic_conn *c, const ngtcp2_path *np);
 void path_follow(struct rn_quic_conn *c);
 
 /* mtu.c */
+#define MTU_ACKED_BYTES 1000u /* the ACK of a shorter packet says nothing of the MTU: edits.py */
+/* A packet of len bytes, above that, was acknowledged. */
+static inline void mtu_has_arrived(struct rn_quic_conn *c, size_t len) {
+  if (len >= c->mtu.lost_bytes)
+    c->mtu.losses = 0;
+}
+/* Whether such an ACK begins a new search. */
+static inline bool mtu_is_due(const struct rn_quic_conn *c) {
+  return c->mtu.search_ns - 1 < clock_ns(c->q);
+}
 /* Call this after ngtcp2 has handled its timers. */
 void mtu_expired(struct rn_quic_conn *c);
 /* The most bytes of the next datagram: after a PTO, and before c->mtu.wary_ns. */

@@ -3,12 +3,12 @@
  * A batch is classified first, so that its connections can be prefetched while it is read.
  * Consecutive datagrams with one path and connection ID are a run: they are classified once, and
  * read in one go. */
+#include "quic/fast/prefetch.h"
 #include "quic/quirks/brief.h"
 #include "quic/quirks/contain.h"
 #include "quic/packet/reset.h"
 #include "quic/qlog_priv.h"
 #include "quic/quic_priv.h"
-#include "quic/quirks/prefetch.h"
 #include "quic/quirks/steady.h"
 #include "util/layout.h"
 
@@ -45,7 +45,6 @@ static struct rx_item rx_drop(uint64_t *counter) {
 }
 
 static struct rx_item to_conn(struct rn_quic_conn *c) {
-  __builtin_prefetch(&c->ng);
   return (struct rx_item){ .to = conn_is_alive(c) ? TO_CONN : TO_ENDED, .conn = c };
 }
 
@@ -176,16 +175,16 @@ struct run {
 
 static int read_by_ngtcp2(struct rn_quic_conn *c, const struct rn_dgram *d) {
   const ngtcp2_pkt_info pi = { .ecn = d->ecn };
-  const uint64_t before = c->ng->cstat.pkt_recv;
+  const uint64_t before = conn_ng(c)->cstat.pkt_recv;
   struct native_path np;
   path_to_native(&d->path, &np);
   if (c->logged)
     qlog_datagram(c, "received", d->len, d->ecn);
-  const int err = ngtcp2_conn_read_pkt(c->ng, &np.path, &pi, d->data, d->len, clock_ns(c->q));
+  const int err = ngtcp2_conn_read_pkt(conn_ng(c), &np.path, &pi, d->data, d->len, clock_ns(c->q));
   c->steady = false;
   path_follow(c);
   brief_datagram_read(c, d->len);
-  if (c->confirmed && (d->data[0] & 0x80) == 0 && c->ng->cstat.pkt_recv > before) {
+  if (c->confirmed && (d->data[0] & 0x80) == 0 && conn_ng(c)->cstat.pkt_recv > before) {
     memcpy(c->cid, d->data + 1, RN_CID_BYTES);
     c->cid_known = true;
   }
@@ -215,7 +214,7 @@ static void read_guarded(struct rn_quic_conn *c, void *arg) {
       return;
     }
     /* After an outage, the probe timeout has grown to the length of that outage. */
-    if (c->ng->cstat.pto_count > 1 && clock_ns(q) - c->heard_ns > OUTAGE_NS)
+    if (conn_ng(c)->cstat.pto_count > 1 && clock_ns(q) - c->heard_ns > OUTAGE_NS)
       rn_quic_conn_probe(c);
     c->heard_ns = clock_ns(q);
     if (!c->server) {
@@ -224,10 +223,12 @@ static void read_guarded(struct rn_quic_conn *c, void *arg) {
     }
     conn_settle(c);
     conn_mark_dirty(c);
-  } while (r->taken < r->count && c->ng != NULL);
+  } while (r->taken < r->count && conn_has_state(c));
 }
 
 size_t conn_read(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n) {
+  if (c->fast != NULL && fast_read(c, d))
+    return 1;
   if (!conn_awake(c)) {
     c->q->stats.drop_packed++;
     return 1;
@@ -293,17 +294,15 @@ static size_t rx_deliver(struct rn_quic *q, const struct rx_item *it, const stru
   return 1;
 }
 
-static void fetch_group(const struct rx_item *items, size_t left, const struct rn_dgram *d) {
-  const struct rn_quic_conn *conns[PREFETCH_GROUP] = { 0 };
-  size_t count = 0;
-  for (size_t i = 0; i < left && i < PREFETCH_GROUP; d += 1 + items[i++].follows) {
-    if (items[i].to != TO_CONN)
-      continue;
-    conns[count++] = items[i].conn;
-    rn_preload(d->data, 1);
-    rn_preload(d->data + d->len - 1, 1);
+/* While item i is read, the connections of later ones come into the cache. */
+static inline void fetch_ahead(const struct rn_quic *q, const struct rx_item *items, size_t i,
+                               size_t count) {
+  for (size_t k = i > 0 ? i + PREFETCH_AHEAD : 0; k <= i + PREFETCH_AHEAD && k < count; k++) {
+    if (items[k].to == TO_CONN)
+      prefetch_for_rx(q, items[k].conn);
   }
-  prefetch_for_rx(conns, count);
+  if (i + 1 < count && items[i + 1].to == TO_CONN)
+    prefetch_flight(items[i + 1].conn);
 }
 
 void rn_quic_rx(struct rn_quic *q, uint64_t now_ns, const struct rn_dgram *d, size_t n) {
@@ -314,8 +313,8 @@ void rn_quic_rx(struct rn_quic *q, uint64_t now_ns, const struct rn_dgram *d, si
     const size_t batch = n < RN_QUIC_RX_BATCH ? n : RN_QUIC_RX_BATCH;
     const size_t count = classify(q, d, batch, items);
     for (size_t i = 0; i < count; i++) {
-      if (fetches && i % PREFETCH_GROUP == 0)
-        fetch_group(items + i, count - i, d);
+      if (fetches)
+        fetch_ahead(q, items, i, count);
       for (const struct rn_dgram *end = d + 1 + items[i].follows; d < end;)
         d += rx_deliver(q, &items[i], d, (size_t)(end - d));
     }

@@ -52,7 +52,7 @@ void signing_begin(struct rn_quic_conn *c) {
   rn_list_push_back(&q->signing, &c->sign_node);
   q->stats.sign_jobs++;
   q->stats.sign_requests++;
-  if (signing_ask(c) == RN_OK || c->ng == NULL || !c->sign_pending)
+  if (signing_ask(c) == RN_OK || !conn_has_state(c) || !c->sign_pending)
     return;
   q->stats.sign_failures++;
   conn_refuse(c);
@@ -82,7 +82,7 @@ static void go_on_signed(struct rn_quic_conn *c, void *arg) {
   const struct signature *sig = arg;
   int rv = rn_tls_sign_done(&c->tls, sig->err, sig->bytes, sig->len);
   if (rv == 0) /* packets that came during the pause were kept by ngtcp2 */
-    rv = ngtcp2_conn_continue_handshake(c->ng, clock_ns(c->q));
+    rv = ngtcp2_conn_continue_handshake(conn_ng(c), clock_ns(c->q));
   if (rv != 0) {
     conn_fail(c, rv);
     return;

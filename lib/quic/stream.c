@@ -7,6 +7,7 @@
  *      [ seg ] -> [ seg ] -> [ seg ] -> [ seg ] -> [ seg ]
  *
  * A small answer takes one segment of RN_QUIC_SEG_BYTES; small writes that follow fill it up. */
+#include "quic/fast/state.h"
 #include "quic/order.h"
 #include "quic/overdue.h"
 #include "quic/quirks/brief.h"
@@ -157,7 +158,7 @@ static void stream_append(struct rn_quic_stream *s, struct seg *g) {
 /* Whether len more bytes may be queued. A few bytes that end the stream are accepted even when the
  * queue is full, because the queue has to end. */
 static int writable(struct rn_quic_stream *s, size_t len, bool fin) {
-  if (s->write_closed || s->fin_queued || s->breaks_off || s->conn->ng == NULL)
+  if (s->write_closed || s->fin_queued || s->breaks_off || !conn_has_state(s->conn))
     return RN_ERR_CLOSED;
   uint64_t queued = s->queued_end - s->acked;
   if (queued != 0 && queued + len > s->conn->q->cfg.send_bytes && !(fin && len <= SMALL_ROOM) &&
@@ -400,6 +401,7 @@ size_t stream_gather(const struct rn_quic_stream *s, ngtcp2_vec vec[RN_QUIC_VEC_
 }
 
 void stream_sent(struct rn_quic_stream *s, size_t bytes, bool fin) {
+  s->conn->has_small_calls = false;
   pace_sent(s, bytes);
   order_sent(s, bytes);
   while (s->cur != NULL) {
@@ -497,7 +499,7 @@ void stream_park(struct rn_quic_stream *s) {
   struct rn_quic_conn *c = s->conn;
   s->blocked = true;
   rn_list_remove(&s->ready_node);
-  rn_list_push_back(ngtcp2_conn_get_max_data_left(c->ng) == 0 ? &c->blocked : &c->starved,
+  rn_list_push_back(ngtcp2_conn_get_max_data_left(conn_ng(c)) == 0 ? &c->blocked : &c->starved,
                     &s->ready_node);
 }
 
@@ -510,7 +512,7 @@ void stream_fed(struct rn_quic_stream *s) {
 }
 
 void stream_unblock(struct rn_quic_conn *c) {
-  if (rn_list_empty(&c->blocked) || ngtcp2_conn_get_max_data_left(c->ng) == 0)
+  if (rn_list_empty(&c->blocked) || ngtcp2_conn_get_max_data_left(conn_ng(c)) == 0)
     return;
   while (!rn_list_empty(&c->blocked))
     stream_fed(RN_LIST_ENTRY(c->blocked.next, struct rn_quic_stream, ready_node));
@@ -519,7 +521,7 @@ void stream_unblock(struct rn_quic_conn *c) {
 
 void stream_give_back_credit(struct rn_quic_conn *c) {
   const uint32_t n = c->streams_withheld;
-  if (n < c->q->credit_batch || c->ng == NULL)
+  if (n < c->q->credit_batch || !conn_has_state(c))
     return;
   if (streams_are_short(c->q)) {
     if (rn_list_empty(&c->credit_node)) {
@@ -529,7 +531,10 @@ void stream_give_back_credit(struct rn_quic_conn *c) {
     return;
   }
   c->streams_withheld = 0;
-  ngtcp2_conn_extend_max_streams_bidi(c->ng, n);
+  if (c->fast != NULL)
+    c->fast->streams_unsent += n;
+  else
+    ngtcp2_conn_extend_max_streams_bidi(conn_ng(c), n);
   conn_mark_dirty(c);
 }
 
@@ -542,7 +547,7 @@ struct opening {
 
 static void open_stream(struct rn_quic_conn *c, void *arg) {
   struct opening *o = arg;
-  o->err = ngtcp2_conn_open_bidi_stream(c->ng, &o->s->id, o->s);
+  o->err = ngtcp2_conn_open_bidi_stream(conn_ng(c), &o->s->id, o->s);
 }
 
 /* Opens a stream of ngtcp2 for s. False: that failed. */
@@ -558,7 +563,8 @@ int rn_quic_stream_open(struct rn_quic_conn *c, struct rn_quic_stream **out) {
     return RN_ERR_STATE;
   if (!conn_awake(c))
     return RN_ERR_LIMIT;
-  if (ngtcp2_conn_get_streams_bidi_left(c->ng) == 0) {
+  if (c->fast != NULL ? rn_quic_conn_streams_left(c) == 0
+                      : ngtcp2_conn_get_streams_bidi_left(conn_ng(c)) == 0) {
     c->want_streams = true;
     return RN_ERR_AGAIN;
   }
@@ -600,20 +606,25 @@ uint64_t rn_quic_stream_acked(const struct rn_quic_stream *s) { return s->acked;
 
 void rn_quic_stream_consume_conn(struct rn_quic_stream *s, size_t n) {
   struct rn_quic_conn *c = s->conn;
-  if (n == 0 || c->ng == NULL)
-    return;
-  ngtcp2_conn_extend_max_offset(c->ng, n);
-  conn_mark_dirty(c);
+  if (c->fast != NULL) {
+    c->fast->rx_unsent += n;
+    if (fast_owes_bytes(c->fast))
+      conn_mark_dirty(c);
+  } else if (n > 0 && conn_has_state(c)) {
+    ngtcp2_conn_extend_max_offset(conn_ng(c), n);
+    conn_mark_dirty(c);
+  }
 }
 
 void rn_quic_stream_consume_own(struct rn_quic_stream *s, size_t n) {
   struct rn_quic_conn *c = s->conn;
-  if (n == 0 || c->ng == NULL || s->rx_done)
+  if (n == 0 || !conn_has_state(c) || s->rx_done)
     return;
-  if (s->brief)
+  if (s->brief) {
     s->own_credit += (uint32_t)n;
-  else
-    pace_taken(s, n);
+    return;
+  }
+  pace_taken(s, n);
   conn_mark_dirty(c);
 }
 
@@ -642,16 +653,16 @@ struct shutdown {
 
 static void shut_write(struct rn_quic_conn *c, void *arg) {
   const struct shutdown *s = arg;
-  ngtcp2_conn_shutdown_stream_write(c->ng, 0, s->id, s->code);
+  ngtcp2_conn_shutdown_stream_write(conn_ng(c), 0, s->id, s->code);
 }
 
 static void shut_read(struct rn_quic_conn *c, void *arg) {
   const struct shutdown *s = arg;
-  ngtcp2_conn_shutdown_stream_read(c->ng, 0, s->id, s->code);
+  ngtcp2_conn_shutdown_stream_read(conn_ng(c), 0, s->id, s->code);
 }
 
 void rn_quic_stream_reset(struct rn_quic_stream *s, uint64_t code) {
-  if (s->reset_sent || s->conn->ng == NULL)
+  if (s->reset_sent || !conn_has_state(s->conn))
     return;
   s->reset_sent = true;
   s->write_closed = true;
@@ -675,7 +686,7 @@ void rn_quic_stream_break_off_with(struct rn_quic_stream *s, uint32_t code) {
 }
 
 void rn_quic_stream_stop(struct rn_quic_stream *s, uint64_t code) {
-  if (s->stop_sent || s->rx_done || s->conn->ng == NULL)
+  if (s->stop_sent || s->rx_done || !conn_has_state(s->conn))
     return;
   s->stop_sent = true;
   contain_call(s->conn, shut_read, &(struct shutdown){ s->id, code });

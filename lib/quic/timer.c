@@ -5,7 +5,7 @@
 #include "quic/quirks/quirks.h"
 
 void conn_arm(struct rn_quic_conn *c, uint64_t late_ns) {
-  if (c->ng == NULL)
+  if (!conn_has_state(c))
     return;
   uint64_t at = overdue_watch(c, expiry_ns(c, late_ns));
   if (c->pace_at_ns < at)
@@ -32,7 +32,7 @@ static void handle_expiry(struct rn_quic_conn *c, void *arg) {
   c->steady = false;
   if (expiry_may_forget_cid(c))
     c->cid_known = false;
-  int rv = ngtcp2_conn_handle_expiry(c->ng, clock_ns(c->q));
+  int rv = ngtcp2_conn_handle_expiry(conn_ng(c), clock_ns(c->q));
   if (rv != 0) {
     conn_fail(c, rv);
     return;

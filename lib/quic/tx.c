@@ -3,12 +3,12 @@
  * One datagram is filled from as many streams as fit (NGTCP2_WRITE_STREAM_FLAG_MORE): with small
  * RPCs this decides the cost of a call. The last pending stream goes without the flag, which saves
  * ngtcp2 a round to find that nothing follows. */
+#include "quic/fast/prefetch.h"
 #include "quic/order.h"
 #include "quic/quirks/brief.h"
 #include "quic/quirks/contain.h"
 #include "quic/qlog_priv.h"
 #include "quic/quic_priv.h"
-#include "quic/quirks/prefetch.h"
 #include "quic/quirks/quirks.h"
 #include "quic/quirks/steady.h"
 
@@ -88,14 +88,14 @@ static void send_datagram(struct rn_quic_conn *c, struct visit *v, const ngtcp2_
   const bool by_ngtcp2 = np->remote.addrlen != 0;
   if (by_ngtcp2) {
     path_of_packet(c, np, &path);
-    if (c->steady && steady_key_is_spent(c->ng))
+    if (c->steady && steady_key_is_spent(conn_ng(c)))
       c->steady = false;
   }
   commit(v, by_ngtcp2 ? &path : &c->path, ecn, len);
   count_tx(q, len);
   if (c->logged)
     qlog_datagram(c, "sent", len, ecn);
-  if (len <= c->ng->dcid.current.max_udp_payload_size)
+  if (len <= conn_ng(c)->dcid.current.max_udp_payload_size)
     return;
   q->stats.mtu_probes++;
   if (q->ev->mtu_probe != NULL)
@@ -139,7 +139,7 @@ static enum written write_by_ngtcp2(struct rn_quic_conn *c, struct visit *v, uin
     ngtcp2_ssize took = -1;
     ngtcp2_ssize wrote =
         brief ? brief_write(c, &ps.path, &pi, buf, cap, is_open, v->brief_bytes)
-              : ngtcp2_conn_writev_stream(c->ng, &ps.path, &pi, buf, cap, &took, flags,
+              : ngtcp2_conn_writev_stream(conn_ng(c), &ps.path, &pi, buf, cap, &took, flags,
                                           s != NULL ? s->id : -1, vec, n, clock_ns(q));
     if (took >= 0 && s != NULL) {
       size_t all = 0;
@@ -154,9 +154,9 @@ static enum written write_by_ngtcp2(struct rn_quic_conn *c, struct visit *v, uin
       v->brief_bytes = brief && c->frames != first ? (size_t)wrote : 0;
       v->sender = took > 0 && s != NULL ? s->id : v->sender;
       bool done = rn_list_empty(&c->ready) && c->frames == NULL && !brief_credit_waits(c) &&
-                  ngtcp2_pq_empty(&c->ng->tx.strmq) && c->state == CONN_READY &&
+                  ngtcp2_pq_empty(&conn_ng(c)->tx.strmq) && c->state == CONN_READY &&
                   (size_t)wrote + 64 < cap &&
-                  (size_t)wrote + 64 < c->ng->dcid.current.max_udp_payload_size;
+                  (size_t)wrote + 64 < conn_ng(c)->dcid.current.max_udp_payload_size;
       return !done ? WROTE_PACKET : brief ? WROTE_ALL : WROTE_LAST;
     }
     if (wrote == NGTCP2_ERR_WRITE_MORE) {
@@ -164,7 +164,7 @@ static enum written write_by_ngtcp2(struct rn_quic_conn *c, struct visit *v, uin
       continue;
     }
     if (s != NULL && wrote == NGTCP2_ERR_STREAM_DATA_BLOCKED) {
-      is_open = (c->ng->flags & NGTCP2_CONN_FLAG_PPE_PENDING) != 0;
+      is_open = (conn_ng(c)->flags & NGTCP2_CONN_FLAG_PPE_PENDING) != 0;
       stream_park(s);
       continue;
     }
@@ -181,7 +181,7 @@ static enum written write_by_ngtcp2(struct rn_quic_conn *c, struct visit *v, uin
  * window of BBR is twice what the path holds, so only pacing limits its bursts. But with fewer than
  * TX_BURST_BBR, it finds too little bandwidth on links that lose packets. */
 static bool may_go_on(const struct rn_quic_conn *c, unsigned burst) {
-  const ngtcp2_conn *ng = c->ng;
+  const ngtcp2_conn *ng = conn_ng(c);
   if (burst < TX_BURST_BBR ||
       (burst < TX_BURST && (ng == NULL || ng->cc_algo != NGTCP2_CC_ALGO_BBR)))
     return true;
@@ -214,7 +214,7 @@ static enum written write_run(struct rn_quic_conn *c, struct visit *v, struct st
 
 static enum written write_datagram(struct rn_quic_conn *c, struct visit *v) {
   struct rn_quic *q = c->q;
-  const bool wary = c->ng->cstat.pto_count > 0 || clock_ns(q) < c->mtu.wary_ns;
+  const bool wary = conn_ng(c)->cstat.pto_count > 0 || clock_ns(q) < c->mtu.wary_ns;
   const size_t cap = wary ? mtu_wary(c) : q->cfg.max_udp_payload;
   if (c->frames == NULL && rn_list_empty(&c->ready) && steady_write_nothing(c))
     return WROTE_NOTHING;
@@ -250,14 +250,14 @@ static void visit_conn(struct rn_quic_conn *c, void *arg) {
     conn_leave_queue(c);
     return;
   }
-  if (c->close_wanted && c->ng != NULL)
+  if (c->close_wanted && conn_has_state(c))
     conn_settle(c);
   stream_give_back_credit(c);
-  if (c->ng != NULL)
+  if (conn_has_state(c))
     brief_probe(c);
   enum written w = WROTE_NOTHING;
   for (; may_go_on(c, v->burst); v->burst++) {
-    w = c->ng != NULL ? write_datagram(c, v) : write_close_pkt(c, v);
+    w = conn_has_state(c) ? write_datagram(c, v) : write_close_pkt(c, v);
     if (w == WROTE_PACKET || w == WROTE_LAST || w == WROTE_ALL)
       v->count++;
     if (w == CONN_ENDED)
@@ -272,9 +272,9 @@ static void visit_conn(struct rn_quic_conn *c, void *arg) {
       break;
     }
   }
-  if (c->ng != NULL) {
-    order_turn(c, v->sender, c->ng->tx.pacing.pktlen);
-    ngtcp2_conn_update_pkt_tx_time(c->ng, clock_ns(c->q));
+  if (conn_has_state(c)) {
+    order_turn(c, v->sender, conn_ng(c)->tx.pacing.pktlen);
+    ngtcp2_conn_update_pkt_tx_time(conn_ng(c), clock_ns(c->q));
     if (c->logged)
       qlog_metrics(c);
     conn_settle(c);
@@ -282,19 +282,26 @@ static void visit_conn(struct rn_quic_conn *c, void *arg) {
   }
 }
 
+static void visit_general(struct rn_quic_conn *c, struct visit *v) {
+  if (c->broken && conn_has_state(c)) {
+    conn_abandon(c);
+  } else if (contain_run(c, visit_conn, v)) {
+    fast_enter(c);
+  } else {
+    if (v->reserved)
+      v->sink->commit(v->sink->ctx, &c->path, 0, 0);
+    conn_abandon(c);
+  }
+}
+
 /* Lets c, which is the first of `queue`, send a burst. False: the sink is full. */
 static inline bool send_first(struct rn_quic_conn *c, struct rn_list *queue,
                               const struct rn_quic_sink *sink, size_t *count) {
   struct visit v = { .sink = sink, .sender = -1 };
-  if (c->broken && c->ng != NULL) {
-    conn_abandon(c);
-    return true;
-  }
-  if (!contain_run(c, visit_conn, &v)) {
-    if (v.reserved)
-      sink->commit(sink->ctx, &c->path, 0, 0);
-    conn_abandon(c);
-  }
+  const enum fast_visit fast = c->fast != NULL ? fast_write(c, sink, &v.count) : FAST_HAS_LEFT;
+  v.sink_full = fast == FAST_SINK_FULL;
+  if (fast == FAST_HAS_LEFT)
+    visit_general(c, &v);
   *count += v.count;
   /* With more to send it goes behind the others, even if a slow link has cut its burst short. */
   if ((!v.sink_full || v.count > 0) && !rn_list_empty(&c->dirty_node)) {
@@ -329,10 +336,11 @@ size_t rn_quic_tx(struct rn_quic *q, uint64_t now_ns, const struct rn_quic_sink 
   q->heavy.is_bulk_owed = false;
   if (is_owed && !send_first(first_of(senders), senders, sink, &count))
     return count;
-  for (size_t visits = 0, fetched = 0; !rn_list_empty(&q->dirty); visits++) {
-    if (visits == fetched && prefetch_pays(q))
-      fetched += prefetch_for_tx(q);
+  const bool fetches = prefetch_pays(q);
+  while (!rn_list_empty(&q->dirty)) {
     struct rn_quic_conn *c = first_of(&q->dirty);
+    if (fetches && c->dirty_node.next != &q->dirty && c->dirty_node.next->next != &q->dirty)
+      prefetch_for_tx(q, first_of(c->dirty_node.next));
     /* The first piece of a large message looks small. That must not cost c its turn. */
     c->heavy.sends_bulk = is_bounded && !c->heavy.is_promoted && has_only_bulk(c);
     c->heavy.is_promoted = false;

@@ -2,14 +2,16 @@
 #include "quic/window.h"
 
 #include "ngtcp2_conn.h"
+#include "quic/fast/state.h"
 #include "quic/liveness.h"
 #include "quic/quic_priv.h"
 #include "quic/seg.h"
 
 struct rn_quic_window rn_quic_stream_window(const struct rn_quic_stream *s) {
   const struct rn_quic_config *cfg = &s->conn->q->cfg;
-  const ngtcp2_conn *ng = s->conn->ng;
-  uint64_t first = RN_QUIC_FIRST_WINDOW;
+  const struct fast *f = s->conn->fast;
+  const ngtcp2_conn *ng = f == NULL ? conn_ng(s->conn) : NULL;
+  uint64_t first = f != NULL ? f->own_window : RN_QUIC_FIRST_WINDOW;
   if (ng != NULL)
     first = s->local ? ng->local.transport_params.initial_max_stream_data_bidi_local
                      : ng->local.transport_params.initial_max_stream_data_bidi_remote;
@@ -28,7 +30,9 @@ static void drop_unwanted(void *owner, struct rn_quic_stream *s, const uint8_t *
 const struct rn_quic_stream_events rn_quic_stream_unwanted = { .data = drop_unwanted };
 
 static uint64_t peer_window(const struct rn_quic_conn *c, bool local) {
-  const ngtcp2_transport_params *p = c->ng != NULL ? c->ng->remote.transport_params : NULL;
+  if (c->fast != NULL)
+    return fast_peer_window(c, local);
+  const ngtcp2_transport_params *p = conn_has_state(c) ? conn_ng(c)->remote.transport_params : NULL;
   if (p == NULL)
     return 0;
   return local ? p->initial_max_stream_data_bidi_remote : p->initial_max_stream_data_bidi_local;
@@ -41,7 +45,9 @@ uint64_t rn_quic_stream_allowed(const struct rn_quic_stream *s) {
 }
 
 uint64_t rn_quic_conn_cwnd(const struct rn_quic_conn *c) {
-  return c->ng != NULL ? c->ng->cstat.cwnd : 0;
+  if (c->fast != NULL)
+    return c->fast->window;
+  return conn_has_state(c) ? conn_ng(c)->cstat.cwnd : 0;
 }
 
 uint64_t rn_quic_stream_credit_left(const struct rn_quic_stream *s) {
@@ -54,9 +60,8 @@ void rn_quic_stream_watch(struct rn_quic_stream *s) { s->watched = true; }
 /* Twice, because a writer is woken when half of its queue has left. */
 uint32_t rn_quic_stream_send_limit(const struct rn_quic_stream *s) {
   const struct rn_quic_config *cfg = &s->conn->q->cfg;
-  const ngtcp2_conn *ng = s->conn->ng;
-  if (ng == NULL || s->brief || ng->cstat.cwnd <= cfg->send_bytes / 2 ||
-      !rn_quic_stream_has_plenty(s, 0))
+  const ngtcp2_conn *ng = s->brief ? NULL : conn_ng(s->conn);
+  if (ng == NULL || ng->cstat.cwnd <= cfg->send_bytes / 2 || !rn_quic_stream_has_plenty(s, 0))
     return cfg->send_bytes;
   const uint64_t end = rn_quic_stream_credit_end(s), credit = end > s->acked ? end - s->acked : 0;
   const uint64_t wanted = 2 * ngtcp2_min(ng->cstat.cwnd, credit);
@@ -93,5 +98,7 @@ size_t rn_quic_conn_loan_bytes(const struct rn_quic_conn *c, size_t len) {
 }
 
 uint64_t rn_quic_conn_moved_bytes(const struct rn_quic_conn *c) {
-  return c->read_bytes + (c->ng != NULL ? c->ng->rx.offset : 0);
+  if (c->fast != NULL)
+    return c->read_bytes + c->fast->rx.used;
+  return c->read_bytes + (conn_has_state(c) ? conn_ng(c)->rx.offset : 0);
 }

@@ -328,7 +328,7 @@ static size_t seal(const struct forge_keys *k, uint8_t *first, uint8_t *p, uint6
 static void other_id(const struct forge *f, struct fuzz_in *in, uint8_t dcid[20]) {
   uint8_t which = fuzz_u8(in);
   struct rn_quic *q = f->duo->sides[!f->attacker].q;
-  ngtcp2_conn *ng = q->conn_fresh > 0 ? q->conns[0].ng : NULL;
+  ngtcp2_conn *ng = q->conn_fresh > 0 ? conn_ng(&q->conns[0]) : NULL;
   ngtcp2_cid ids[IDS_MAX];
   size_t n = ng != NULL ? ngtcp2_conn_get_scid(ng, NULL) : 0;
   if (which >= 0x80 || n == 0 || n > IDS_MAX) {

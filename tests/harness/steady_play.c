@@ -190,12 +190,12 @@ static void forge(struct play *p, uint8_t a, uint8_t b) {
 static void overdraw(struct play *p, struct rn_quic_conn *c, bool of_streams) {
   if (!conn_awake(c))
     return;
-  ngtcp2_transport_params *credit = c->ng->remote.transport_params;
+  ngtcp2_transport_params *credit = conn_ng(c)->remote.transport_params;
   if (of_streams)
     credit->initial_max_stream_data_bidi_local = credit->initial_max_stream_data_bidi_remote =
         1 << 30;
   else
-    c->ng->tx.max_offset = 1 << 30;
+    conn_ng(c)->tx.max_offset = 1 << 30;
   p->counts.forgeries++;
 }
 
@@ -203,7 +203,7 @@ static void overdraw(struct play *p, struct rn_quic_conn *c, bool of_streams) {
 static void wear_key(struct play *p, struct rn_quic_conn *c, unsigned int left) {
   if (!conn_awake(c))
     return;
-  c->ng->pktns.crypto.tx.ckm->use_count = c->ng->pktns.crypto.ctx.max_encryption - left;
+  conn_ng(c)->pktns.crypto.tx.ckm->use_count = conn_ng(c)->pktns.crypto.ctx.max_encryption - left;
   p->worn = true;
   p->counts.key_updates++;
 }
@@ -213,8 +213,8 @@ static void wear_key(struct play *p, struct rn_quic_conn *c, unsigned int left) 
 static void update_keys(struct play *p, struct rn_quic_conn *c, struct rn_quic_conn *other) {
   if (p->worn || !conn_awake(c) || !conn_awake(other))
     return;
-  if ((other->ng->flags & NGTCP2_CONN_FLAG_KEY_UPDATE_NOT_CONFIRMED) != 0 &&
-      other->ng->pktns.crypto.tx.ckm->flags == c->ng->pktns.crypto.tx.ckm->flags)
+  if ((conn_ng(other)->flags & NGTCP2_CONN_FLAG_KEY_UPDATE_NOT_CONFIRMED) != 0 &&
+      conn_ng(other)->pktns.crypto.tx.ckm->flags == conn_ng(c)->pktns.crypto.tx.ckm->flags)
     return;
   p->counts.key_updates += rn_quic_conn_update_keys(c, net_now(p->net)) == RN_OK;
 }
@@ -323,6 +323,7 @@ static void begin(struct play *p, const uint8_t head[STEADY_PLAY_HEAD_BYTES], bo
       cfg->send_bytes = 32768;
     cfg->max_stream_bandwidth = head[3] >= 240 ? 2000000 : 0;
     cfg->pmtud = true;
+    cfg->no_fast_paths = true;                          /* they change the bytes */
     cfg->keep_alive_ns = side == CLIENT ? 100 * MS : 0; /* so that a server learns a new address */
     peer->hides_pieces = true;
     rpc_peer_start(peer, tls[side], p->net, &addrs[side]);
@@ -340,9 +341,9 @@ static void begin(struct play *p, const uint8_t head[STEADY_PLAY_HEAD_BYTES], bo
  * The records up to the largest acknowledged number are those of single packets in both runs. */
 static void note_recovery(struct play *p, const struct rpc_peer *peer) {
   const struct rn_quic_conn *c = peer->base.conn;
-  if (c == NULL || c->ng == NULL)
+  if (c == NULL || !conn_has_state(c))
     return;
-  const ngtcp2_conn *ng = c->ng;
+  const ngtcp2_conn *ng = conn_ng(c);
   const ngtcp2_conn_stat *st = &ng->cstat;
   const ngtcp2_rtb *sent = &ng->pktns.rtb;
   net_event(p->net, peer->host, "window", (int64_t)st->cwnd, st->bytes_in_flight);

@@ -111,12 +111,14 @@ THIRD = {
 # harder, so this list only shrinks.
 OF_NGTCP2 = {f"lib/quic/{name}" for name in (
     "backlog.c", "conn.c", "liveness.c", "mtu.c", "order.h", "rx.c", "tx.c", "window.c",
-    "quirks/ack.c", "quirks/brief.c", "quirks/frame.h", "quirks/ids.c", "quirks/pack.c", "quirks/prefetch.c",
+    "quirks/ack.c", "quirks/brief.c", "quirks/frame.h", "quirks/ids.c", "quirks/pack.c",
     "quirks/steady.h", "quirks/steady_tx.c",
 )}
 # A file can also get those headers through another one. Every private field is reached from an
 # ngtcp2_conn, or from a stream that was looked up in it.
 QUIRKS = "lib/quic/quirks/"
+# The accessor, and the files that make, free, pack and hand over that state.
+HOLD_NGTCP2 = {f"lib/quic/{name}" for name in ("quic_priv.h", "conn.c", "quirks/pack.c", "quirks/handover.c")}
 NGTCP2_POINTER = re.compile(r"\bngtcp2_(?:conn|strm)\s*\*\s*(?:const\s+)?(\w+)")
 
 # Functions that a sans-IO layer never calls: allocation, time, randomness, I/O, threads.
@@ -292,8 +294,18 @@ def check_private_fields(tree: Tree) -> Iterator[tuple[str, int, str]]:
             continue
         text = code_only(tree.read(path))
         pointers = "|".join({"ng", *NGTCP2_POINTER.findall(text)})
-        for m in re.finditer(rf"\b(?:{pointers})\s*->\s*\w+|\bngtcp2_conn_find_stream\b", text):
+        for m in re.finditer(rf"\b(?:{pointers}|conn_ng\([^()]*\))\s*->\s*\w+|\bngtcp2_conn_find_stream\b", text):
             yield path, line_of(text, m.start()), f"{m.group()} is private to ngtcp2: add an accessor to {QUIRKS}"
+
+
+def check_ngtcp2_accessor(tree: Tree) -> Iterator[tuple[str, int, str]]:
+    """ngtcp2's state of a connection is reached through conn_ng, which ends the fast path first"""
+    for path in c_files(tree):
+        if path in HOLD_NGTCP2:
+            continue
+        text = code_only(tree.read(path))
+        for m in re.finditer(r"\bng_held\b|\brest\w*(?:\([^()]*\))?\s*(?:->|\.)\s*ng\b", text):
+            yield path, line_of(text, m.start()), f"{m.group()} could number a packet twice: use conn_ng"
 
 
 def check_sans_io(tree):

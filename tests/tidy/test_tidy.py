@@ -76,7 +76,12 @@ WRONG = {
         {"lib/util/a.c": "#include <time.h>\n"},
         {"dataplane/a.c": "#include <openssl/ssl.h>\n"},
     ],
+    "ngtcp2_accessor": [
+        {"lib/quic/tx.c": "int f(struct rn_quic_conn *c) { return g(c->ng_held); }\n"},
+        {"lib/quic/fast/write.c": "int f(struct rn_quic_conn *c) { return g(fast_rest_of(c)->ng); }\n"},
+    ],
     "private_fields": [
+        {"lib/quic/path.c": "int f(struct rn_quic_conn *c) { return conn_ng(c)->flags; }\n"},
         {"lib/quic/a.c": "int f(struct rn_quic_conn *c) { return c->ng->flags; }\n"},
         {"lib/quic/a.h": "int f(const ngtcp2_conn *other) { return other->flags; }\n"},
         {"lib/quic/a.c": "int f(ngtcp2_conn *ng) { return ngtcp2_conn_find_stream(ng, 0)->flags; }\n"},

@@ -262,7 +262,7 @@ void rn_quic_keys_held(const struct rn_quic *q, struct rn_epoch_set *out) {
   const uint32_t current = t->current->keys.epoch;
   *out = (struct rn_epoch_set){ 0 };
   for (const struct rn_quic_conn *c = q->conns; c < q->conns + q->conn_fresh; c++) {
-    if (c->ng == NULL || current - c->oldest_epoch < HELD_AGE)
+    if (!conn_has_state(c) || current - c->oldest_epoch < HELD_AGE)
       continue;
     for (const struct epoch *e = t->of; e < t->of + RN_QUIC_EPOCHS; e++) {
       if (e->used && e->keys.epoch <= current - HELD_AGE && ids_any_of(c, e->cid))

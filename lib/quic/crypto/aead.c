@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "quic/crypto/ciphers.h"
+#include "quic/crypto/packet_key.h"
 #include "util/err.h"
 #include "util/layout.h"
 #include "util/list.h"
@@ -302,17 +303,20 @@ static inline const struct rn_gcm_key *gcm_key(struct aead_ctx *c) {
   return &c->expanded->gcm;
 }
 
-void rn_aead_prefetch(const ngtcp2_crypto_aead_ctx *ctx) {
-  const struct aead_ctx *c = ctx->native_handle;
-  if (c->expanded == NULL)
-    return;
-  for (size_t at = offsetof(struct expanded, gcm); at < c->pool->expanded_stride; at += 64)
-    rn_preload((const char *)c->expanded + at, 1);
-}
-
-void rn_aead_hp_prefetch(const ngtcp2_crypto_cipher_ctx *ctx) {
-  for (size_t at = 0; at < sizeof(struct hp_ctx) - 64; at += 64) /* the rest is for AES-256 */
-    rn_preload((const char *)ctx->native_handle + at, 1);
+struct rn_ciphers rn_packet_key_init(struct rn_packet_key *out, const ngtcp2_crypto_aead_ctx *ctx,
+                                     const ngtcp2_crypto_cipher_ctx *hp, const uint8_t *iv) {
+  struct aead_ctx *c = ctx->native_handle;
+  const struct hp_ctx *h = hp->native_handle;
+  memcpy(out->iv, iv, sizeof(out->iv));
+  out->is_chacha = c->suite->id == RN_AEAD_CHACHA20;
+  out->aes_idx = c->suite->aes_idx;
+  memcpy(out->mask, &h->key, sizeof(out->mask));
+  if (out->is_chacha)
+    memcpy(out->cipher, c->key, sizeof(c->key));
+  else
+    memcpy(out->cipher, gcm_key(c), rn_gcm_key_bytes());
+  drop_expanded(c);
+  return c->pool->ciphers;
 }
 
 /* ---- keys from secrets ---- */

@@ -97,7 +97,3 @@ int rn_aead_hp_mask(uint8_t *dest, const ngtcp2_crypto_cipher *hp,
  * quic/callbacks.c provides. */
 void rn_aead_set_callbacks(ngtcp2_callbacks *cb);
 struct rn_aead_pool *rn_aead_pool_of(void *ngtcp2_user_data);
-
-/* Bring the key of a context that is in use into the cache. */
-void rn_aead_prefetch(const ngtcp2_crypto_aead_ctx *ctx);
-void rn_aead_hp_prefetch(const ngtcp2_crypto_cipher_ctx *ctx);

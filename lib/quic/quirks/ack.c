@@ -1,5 +1,6 @@
 /* lib/quic/quirks/ack.c: acknowledgements and credit that may not wait (quirks.h), and the packet
  * numbers that will never be acknowledged. */
+#include "quic/fast/state.h"
 #include "quic/inspect.h"
 #include "quic/quic_priv.h"
 
@@ -7,9 +8,13 @@
 #include "ngtcp2_frame_chain.h"
 
 void rn_quic_conn_ack(struct rn_quic_conn *c) {
-  if (c->ng == NULL || c->ng->pktns.acktr.first_unacked_ts == UINT64_MAX)
+  if (c->fast != NULL && c->fast->unacked > 0)
+    c->fast->ack_ns = clock_ns(c->q);
+  else if (c->fast == NULL && conn_has_state(c) &&
+           conn_ng(c)->pktns.acktr.first_unacked_ts != UINT64_MAX)
+    ngtcp2_acktr_immediate_ack(&conn_ng(c)->pktns.acktr);
+  else
     return;
-  ngtcp2_acktr_immediate_ack(&c->ng->pktns.acktr);
   conn_mark_dirty(c);
 }
 
@@ -18,14 +23,14 @@ struct rn_quic_packets rn_quic_conn_packets(const struct rn_quic_conn *c) {
   const bool alive = conn_info(c, &i);
   struct rn_quic_packets p = { .sent = i.pkt_sent, .declared_lost = i.pkt_lost };
   if (alive && c->packed == NULL) {
-    p.skipped = (uint64_t)c->ng->pktns.tx.last_pkt_num - i.pkt_sent + c->mtu.probes_lost;
-    p.missing = (uint64_t)c->ng->pktns.acktr.max_pkt_num - i.pkt_recv;
+    p.skipped = (uint64_t)conn_ng(c)->pktns.tx.last_pkt_num - i.pkt_sent + c->mtu.probes_lost;
+    p.missing = (uint64_t)conn_ng(c)->pktns.acktr.max_pkt_num - i.pkt_recv;
   }
   return p;
 }
 
 void rn_quic_stream_nudge(struct rn_quic_stream *s) {
-  ngtcp2_conn *ng = s->conn->ng;
+  ngtcp2_conn *ng = conn_ng(s->conn);
   if (ng == NULL || s->rx_done || s->stop_sent)
     return;
   ngtcp2_strm *strm = ngtcp2_conn_find_stream(ng, s->id);

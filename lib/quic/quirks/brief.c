@@ -1,6 +1,8 @@
 /* lib/quic/quirks/brief.c */
 #include "quic/quirks/brief.h"
+#include "quic/fast/state.h"
 #include "quic/overdue.h"
+#include "quic/quirks/contain.h"
 #include "quic/quirks/frame.h"
 #include "quic/quirks/steady.h"
 #include "quic/seg.h"
@@ -12,26 +14,12 @@
 #include "util/layout.h"
 #include "util/require.h"
 
-#define DATA_MOST    1100u /* bytes that we send in one frame: they fit a packet on any path */
-#define HELD_MOST    1000u /* A larger first frame without FIN is a part of a large message. */
-#define PADDING_MOST 200u  /* bytes that a packet of frames may be filled up with */
-#define ACK_SOON_NS  UINT64_C(250000) /* in place of RN_QUIC_ACK_WAIT_NS, for several packets */
-#define ACK_PACKETS  8u
-#define GAP_PACKETS  256u /* packets after a gap that are acknowledged in pairs */
-#define VECS         64u
-#define ACK_BYTES    32u /* room for the frames that ngtcp2 puts ahead of ours */
-#define SHORT_HEAD   5u  /* of a packet, without the connection ID: first byte, packet number */
+#define DATA_MOST  1100u /* bytes that we send in one frame: they fit a packet on any path */
+#define VECS       64u
+#define ACK_BYTES  32u /* room for the frames that ngtcp2 puts ahead of ours */
+#define SHORT_HEAD 5u  /* of a packet, without the connection ID: first byte, packet number */
 
 /* ---- streams by ID ---- */
-
-static struct rn_quic_stream *find(const struct rn_quic_conn *c, int64_t id) {
-  if (c->brief_count == 0)
-    return NULL;
-  struct rn_quic_stream *s = *brief_cell(c, id);
-  while (s != NULL && (s->id != id || s->conn != c))
-    s = s->brief_next;
-  return s;
-}
 
 static void join(struct rn_quic_stream *s) {
   struct rn_quic_stream **cell = brief_cell(s->conn, s->id);
@@ -67,8 +55,12 @@ bool brief_open(struct rn_quic_stream *s) {
    * hand-over that finds no memory would end the connection. */
   if (!c->confirmed || c->q->brief_off || c->q->heap_share->used > c->q->heap_share->open)
     return false;
-  s->id = c->ng->local.bidi.next_stream_id;
-  c->ng->local.bidi.next_stream_id += 4;
+  if (c->fast != NULL) {
+    s->id = 4 * (int64_t)c->fast->streams.used++;
+  } else {
+    s->id = conn_ng(c)->local.bidi.next_stream_id;
+    conn_ng(c)->local.bidi.next_stream_id += 4;
+  }
   join(s);
   return true;
 }
@@ -92,7 +84,7 @@ static bool is_complete(const struct rn_quic_stream *s) { return s->rx_done && s
 ngtcp2_strm *brief_hand_over(ngtcp2_conn *ng, int64_t id);
 ngtcp2_strm *brief_hand_over(ngtcp2_conn *ng, int64_t id) {
   struct rn_quic_conn *c = ng->user_data;
-  struct rn_quic_stream *s = find(c, id);
+  struct rn_quic_stream *s = brief_find(c, id);
   if (s == NULL || is_complete(s))
     return NULL;
   ngtcp2_strm *strm = make_stream(ng, id, s);
@@ -135,32 +127,35 @@ static void close_stream(struct rn_quic_stream *s) {
   stream_give_back_credit(c);
 }
 
-/* A new stream of the client. NULL: it was refused, and ngtcp2 has a stream for it now; or *err is
- * set, because there was no memory for that. */
-static struct rn_quic_stream *accept_stream(struct rn_quic_conn *c, int64_t id, int *err) {
+struct refusal {
+  int64_t id;
+  struct rn_quic_stream *s; /* NULL: there was no object for it */
+};
+
+static void refuse(struct rn_quic_conn *c, void *arg) {
+  const struct refusal *r = arg;
+  if (r->s != NULL) {
+    ngtcp2_conn_set_stream_user_data(conn_ng(c), r->id, NULL);
+    stream_give(r->s);
+  } else if (make_stream(conn_ng(c), r->id, NULL) == NULL) {
+    c->no_memory = true;
+    return;
+  }
+  stream_refuse(c, r->id);
+}
+
+inline struct rn_quic_stream *brief_accept(struct rn_quic_conn *c, int64_t id) {
   struct rn_quic_stream *s = stream_new(c, id, false);
   if (s != NULL) {
     join(s);
     if (s->ev->open != NULL && s->ev->open(s->owner, s) == RN_OK)
       return s;
-    ngtcp2_conn_set_stream_user_data(c->ng, id, NULL);
-    stream_give(s);
-  } else if (make_stream(c->ng, id, NULL) == NULL) {
-    *err = NGTCP2_ERR_NOMEM;
-    return NULL;
   }
-  stream_refuse(c, id);
+  if (c->fast != NULL)
+    contain_call(c, refuse, &(struct refusal){ id, s });
+  else
+    refuse(c, &(struct refusal){ id, s });
   return NULL;
-}
-
-/* Whether the frame brings a whole message, the FIN that its sender held back, or nothing yet.
- * had: bytes that came before. */
-static bool is_usual(const struct frame *f, uint64_t had) {
-  if (f->offset != had)
-    return false;
-  if (had > 0)
-    return f->len == 0 && f->fin;
-  return f->fin || f->len <= HELD_MOST;
 }
 
 static bool is_local(const ngtcp2_conn *ng, int64_t id) { return (id & 1) == ng->server; }
@@ -169,8 +164,8 @@ static bool is_local(const ngtcp2_conn *ng, int64_t id) { return (id & 1) == ng-
 static bool may_begin(const struct rn_quic_conn *c, const struct frame *f) {
   /* ngtcp2 logs the frames that it reads and writes itself. */
   const bool logs = c->q->qlog.conn == c && !c->logged;
-  return c->server && c->confirmed && !c->q->brief_off && !logs && !is_local(c->ng, f->id) &&
-         ngtcp2_ord_stream_id(f->id) <= c->ng->remote.bidi.max_streams && is_usual(f, 0);
+  return c->server && c->confirmed && !c->q->brief_off && !logs && !is_local(conn_ng(c), f->id) &&
+         ngtcp2_ord_stream_id(f->id) <= conn_ng(c)->remote.bidi.max_streams && brief_is_usual(f, 0);
 }
 
 static bool has_credit(const ngtcp2_conn *ng, const struct frame *f) {
@@ -188,31 +183,37 @@ static inline void prefetch_next(const struct rn_quic_conn *c, int64_t id) {
     __builtin_prefetch((const void *)(next + at));
 }
 
+inline void brief_deliver(struct rn_quic_stream *s, const struct frame *f) {
+  if (f->len == 0 && !f->fin) /* s2n-quic announces its newest stream in this way */
+    return;
+  if (s->local || f->offset > 0)
+    prefetch_next(s->conn, f->id);
+  s->rx_bytes += (uint32_t)f->len;
+  stream_data(s, f->data, f->len, f->fin);
+  if (s->brief && is_complete(s))
+    close_stream(s);
+}
+
 /* 1: the frame was handled here; 0: ngtcp2 has to handle it; else an error of ngtcp2. */
 static inline int take_frame(ngtcp2_conn *ng, const struct frame *f) {
   struct rn_quic_conn *c = ng->user_data;
-  struct rn_quic_stream *s = find(c, f->id);
-  if (!(s != NULL ? !s->rx_done && is_usual(f, s->rx_bytes) : may_begin(c, f)) ||
+  struct rn_quic_stream *s = brief_find(c, f->id);
+  if (!(s != NULL ? !s->rx_done && brief_is_usual(f, s->rx_bytes) : may_begin(c, f)) ||
       !has_credit(ng, f))
     return 0;
   if (s == NULL) {
     int err = ngtcp2_idtr_open(&ng->remote.bidi.idtr, f->id);
     if (err != 0)
       return err == NGTCP2_ERR_STREAM_IN_USE ? 0 : err;
-    s = accept_stream(c, f->id, &err);
+    s = brief_accept(c, f->id);
     if (s == NULL || !s->brief)
-      return err;
+      return c->no_memory ? NGTCP2_ERR_NOMEM : 0;
   }
-  if (f->len == 0 && !f->fin) /* s2n-quic announces its newest stream in this way */
-    return 1;
-  if (is_local(ng, f->id) || f->offset > 0)
-    prefetch_next(c, f->id);
-  c->brief_ns = clock_ns(c->q);
+  if (f->len > 0 || f->fin)
+    c->brief_ns = clock_ns(c->q);
+  c->has_small_calls = true;
   ng->rx.offset += f->len;
-  s->rx_bytes += (uint32_t)f->len;
-  stream_data(s, f->data, f->len, f->fin);
-  if (s->brief && is_complete(s))
-    close_stream(s);
+  brief_deliver(s, f);
   return 1;
 }
 
@@ -241,6 +242,10 @@ ngtcp2_ssize brief_read(ngtcp2_conn *ng, const uint8_t *from, size_t len) {
   return taken == 1 ? f.data + f.len - from : taken;
 }
 
+uint64_t brief_ack_delay_most_ns(const ngtcp2_conn *ng) {
+  return ng->local.transport_params.max_ack_delay / 4 * 3;
+}
+
 /* ngtcp2 calls this for the time that an acknowledgement may wait for other frames; 0: as usual.
  * The sender of a small message does not wait for it, unlike that of a large one. Several packets
  * wait only for a moment, however long the path is, so congestion control hardly notices. The last
@@ -252,8 +257,7 @@ ngtcp2_duration brief_ack_delay(const ngtcp2_conn *ng) {
   const bool several = ng->pktns.acktr.rx_npkt > 1;
   if (ng->callbacks.ack_datagram != brief_acked || (!several && since_ns != c->brief_ns))
     return 0;
-  return ngtcp2_min(ng->local.transport_params.max_ack_delay / 4 * 3,
-                    several ? ACK_SOON_NS : RN_QUIC_ACK_WAIT_NS);
+  return ngtcp2_min(brief_ack_delay_most_ns(ng), several ? BRIEF_ACK_SOON_NS : RN_QUIC_ACK_WAIT_NS);
 }
 
 /* Small messages are soon followed by others in the opposite direction, which take the ACK along.
@@ -266,14 +270,14 @@ size_t brief_ack_threshold(ngtcp2_conn *ng, size_t packet_bytes) {
   const ngtcp2_acktr *acks = &ng->pktns.acktr;
   const uint16_t missing = (uint16_t)((uint64_t)acks->max_pkt_num - ng->cstat.pkt_recv);
   if (missing != c->missing && (acks->flags & NGTCP2_ACKTR_FLAG_IMMEDIATE_ACK) != 0)
-    c->wary_packets = GAP_PACKETS;
+    c->wary_packets = BRIEF_GAP_PACKETS;
   else if (c->wary_packets > 0)
     c->wary_packets--;
   c->missing = missing;
   c->unacked_bytes = (acks->rx_npkt > 0 ? c->unacked_bytes : 0) + (uint32_t)packet_bytes;
   const bool waits = c->brief_ns == clock_ns(c->q) && c->wary_packets == 0 &&
-                     c->unacked_bytes < 2 * RN_QUIC_MIN_INITIAL;
-  return waits ? ACK_PACKETS : ng->local.settings.ack_thresh;
+                     c->unacked_bytes < BRIEF_ACK_WAIT_BYTES;
+  return waits ? BRIEF_ACK_PACKETS : ng->local.settings.ack_thresh;
 }
 
 /* ---- sending ---- */
@@ -294,18 +298,32 @@ static bool may_take_over(const struct rn_quic_stream *s) {
 
 /* Whether all that s will ever send is queued, and may go out in one frame now. */
 static bool is_one_frame(const struct rn_quic_stream *s) {
-  const ngtcp2_conn *ng = s->conn->ng;
-  const uint64_t bytes = s->queued_end;
-  if (!s->brief || !s->fin_queued || s->head == NULL || bytes > DATA_MOST ||
-      bytes > ng->tx.max_offset - ng->tx.offset || !may_take_over(s))
+  if (!s->brief || !s->fin_queued || s->head == NULL || s->queued_end > DATA_MOST ||
+      !may_take_over(s))
     return false;
   for (const struct seg *g = s->head; g != NULL; g = g->next) {
     if (g->cap == 0)
       return false; /* a reference has no room for the frame's head */
   }
+  return true;
+}
+
+/* Uses up the peer's credit for a whole message of s. False: there is too little. */
+static bool take_credit(const struct rn_quic_stream *s, uint64_t bytes) {
+  struct fast *f = s->conn->fast;
+  if (f != NULL) {
+    const bool fits = bytes <= f->tx.max - f->tx.used && bytes <= f->peer_window;
+    f->tx.used += fits ? bytes : 0;
+    return fits;
+  }
+  ngtcp2_conn *ng = conn_ng(s->conn);
   const ngtcp2_transport_params *peers = ng->remote.transport_params;
-  return bytes <= (s->local ? peers->initial_max_stream_data_bidi_remote
-                            : peers->initial_max_stream_data_bidi_local);
+  const bool fits = bytes <= ng->tx.max_offset - ng->tx.offset &&
+                    bytes <= (s->local ? peers->initial_max_stream_data_bidi_remote
+                                       : peers->initial_max_stream_data_bidi_local);
+  ng->tx.offset += fits ? bytes : 0;
+  s->conn->has_small_calls = true;
+  return fits;
 }
 
 /* Writes the frame's head in front of the first segment's data, where there is room for it. */
@@ -315,26 +333,25 @@ static void write_head(struct seg *g, int64_t id, uint32_t bytes) {
   const uint32_t head = (uint32_t)(end - at);
   g->base = at;
   g->len += head;
-  g->frame_bytes = head + bytes;
+  g->frame_bytes = (uint16_t)(head + bytes);
   *at = STREAM | STREAM_LEN | STREAM_FIN;
-  ngtcp2_put_uvarint(ngtcp2_put_uvarint(at + 1, (uint64_t)id), bytes);
+  put_varint(put_varint(at + 1, (uint64_t)id), bytes);
 }
 
 bool brief_finish(struct rn_quic_stream *s) {
-  if (!is_one_frame(s))
+  if (!is_one_frame(s) || !take_credit(s, s->queued_end))
     return false;
   struct rn_quic_conn *c = s->conn;
   if (s->payer != c->slot)
     rn_quic_stream_paid_by(s, c);
   for (struct seg *g = s->head; g != NULL; g = g->next)
-    g->frame_bytes = g->streams = 0;
+    g->end = 0;
   write_head(s->head, s->id, (uint32_t)s->queued_end);
   if (c->frames_end != NULL)
     c->frames_end->next = s->head;
   else
     c->frames = s->head;
   c->frames_end = s->tail;
-  c->ng->tx.offset += s->queued_end;
   stream_sent_whole(s);
   if (s->rx_done)
     rn_list_push_back(&c->complete, &s->wait_node);
@@ -344,12 +361,17 @@ bool brief_finish(struct rn_quic_stream *s) {
   return true;
 }
 
+void brief_close_complete(struct rn_quic_conn *c) {
+  while (!rn_list_empty(&c->complete))
+    close_stream(RN_LIST_ENTRY(c->complete.next, struct rn_quic_stream, wait_node));
+}
+
 static size_t room_in_packet(const struct rn_quic_conn *c, size_t cap, bool begun) {
-  const ngtcp2_conn *ng = c->ng;
+  const ngtcp2_conn *ng = conn_ng(c);
   if (begun)
     return ngtcp2_ppe_left(&ng->pkt.ppe);
   const ngtcp2_dcid *d = &ng->dcid.current;
-  const size_t path = ngtcp2_conn_get_path_max_tx_udp_payload_size(c->ng);
+  const size_t path = ngtcp2_conn_get_path_max_tx_udp_payload_size(conn_ng(c));
   const size_t head = SHORT_HEAD + d->cid.datalen + RN_AEAD_TAG_BYTES + ACK_BYTES;
   size_t most = path < cap ? path : cap;
   if (ng->server && (d->flags & NGTCP2_DCID_FLAG_PATH_VALIDATED) == 0) {
@@ -403,12 +425,13 @@ static size_t padded_bytes(const struct rn_quic_conn *c, const struct batch *b, 
                            size_t before_bytes) {
   if (b->last->next == NULL)
     return 0;
-  if (b->room <= PADDING_MOST)
+  if (b->room <= BRIEF_PADDING_MOST)
     return cap;
   const size_t most =
-      SHORT_HEAD + c->ng->dcid.current.cid.datalen + b->bytes + 2 + RN_AEAD_TAG_BYTES;
-  return most <= before_bytes && before_bytes <= ngtcp2_min(cap, most + PADDING_MOST) ? before_bytes
-                                                                                      : 0;
+      SHORT_HEAD + conn_ng(c)->dcid.current.cid.datalen + b->bytes + 2 + RN_AEAD_TAG_BYTES;
+  return most <= before_bytes && before_bytes <= ngtcp2_min(cap, most + BRIEF_PADDING_MOST)
+             ? before_bytes
+             : 0;
 }
 
 /* The packet with these frames was written. */
@@ -422,10 +445,9 @@ static void batch_sent(struct rn_quic_conn *c, const struct batch *b) {
 
 ngtcp2_ssize brief_write(struct rn_quic_conn *c, ngtcp2_path *path, ngtcp2_pkt_info *pi,
                          uint8_t *buf, size_t cap, bool begun, size_t before_bytes) {
-  ngtcp2_conn *ng = c->ng;
+  ngtcp2_conn *ng = conn_ng(c);
   const uint64_t now_ns = clock_ns(c->q);
-  while (!rn_list_empty(&c->complete))
-    close_stream(RN_LIST_ENTRY(c->complete.next, struct rn_quic_stream, wait_node));
+  brief_close_complete(c);
   const size_t room = room_in_packet(c, cap, begun);
   struct batch b;
   fill(c, &b, room < 2 ? 0 : room - 2); /* ngtcp2 leaves room for the length of a DATAGRAM */
@@ -468,7 +490,7 @@ ngtcp2_ssize brief_write(struct rn_quic_conn *c, ngtcp2_path *path, ngtcp2_pkt_i
 }
 
 bool brief_credit_waits(const struct rn_quic_conn *c) {
-  return c->ng->remote.bidi.unsent_max_streams > c->ng->remote.bidi.max_streams;
+  return conn_ng(c)->remote.bidi.unsent_max_streams > conn_ng(c)->remote.bidi.max_streams;
 }
 
 /* ---- flights ---- */
@@ -483,13 +505,16 @@ static void give_frames(struct rn_quic_conn *c, struct seg *g) {
   }
 }
 
+void brief_flight_acked(struct rn_quic_conn *c, struct seg *first) {
+  rn_list_remove(&first->flight);
+  give_frames(c, first);
+}
+
 int brief_acked(ngtcp2_conn *ng, uint64_t id, void *user) {
   (void)ng;
   if (id == 0) /* brief_probe has sent these frames again */
     return 0;
-  struct seg *g = (struct seg *)(uintptr_t)id;
-  rn_list_remove(&g->flight);
-  give_frames(user, g);
+  brief_flight_acked(user, brief_flight(id));
   return 0;
 }
 
@@ -498,7 +523,7 @@ int brief_lost(ngtcp2_conn *ng, uint64_t id, void *user) {
   if (id == 0) /* brief_probe has sent them again */
     return 0;
   struct rn_quic_conn *c = user;
-  struct seg *first = (struct seg *)(uintptr_t)id, *last = first;
+  struct seg *first = brief_flight(id), *last = first;
   rn_list_remove(&first->flight);
   /* At the front, because all packets of a window may be lost at the same time. ngtcp2 reports the
    * oldest packet last. */
@@ -520,14 +545,14 @@ static bool take_back(struct rn_quic_conn *c, const ngtcp2_rtb_entry *packet) {
     if (id == 0)
       continue;
     f->fr.datagram.dgram_id = 0;
-    brief_lost(c->ng, id, c);
+    brief_lost(conn_ng(c), id, c);
     return true;
   }
   return false;
 }
 
 void brief_probe(struct rn_quic_conn *c) {
-  const ngtcp2_rtb *sent = &c->ng->pktns.rtb;
+  const ngtcp2_rtb *sent = &conn_ng(c)->pktns.rtb;
   if (sent->probe_pkt_left == 0 || rn_list_empty(&c->flights) || c->frames != NULL ||
       !rn_list_empty(&c->ready))
     return;
@@ -559,11 +584,8 @@ bool brief_streams_wait(const struct rn_quic_conn *c, int64_t from, int64_t end)
 }
 
 void brief_end(struct rn_quic_conn *c) {
-  while (!rn_list_empty(&c->flights)) {
-    struct seg *g = RN_LIST_ENTRY(c->flights.next, struct seg, flight);
-    rn_list_remove(&g->flight);
-    give_frames(c, g);
-  }
+  while (!rn_list_empty(&c->flights))
+    brief_flight_acked(c, RN_LIST_ENTRY(c->flights.next, struct seg, flight));
   give_frames(c, c->frames);
   c->frames = c->frames_end = NULL;
 }
@@ -588,9 +610,9 @@ int brief_check(const struct rn_quic_conn *c) {
     if (!s->brief)
       continue;
     n++;
-    RN_REQUIRE(find(c, s->id) == s);
+    RN_REQUIRE(brief_find(c, s->id) == s);
     RN_REQUIRE(!is_complete(s) || !rn_list_empty(&s->wait_node)); /* in c->complete */
-    RN_REQUIRE(ngtcp2_map_find(&c->ng->strms, (uint64_t)s->id) == NULL);
+    RN_REQUIRE(c->fast != NULL || ngtcp2_map_find(&conn_ng(c)->strms, (uint64_t)s->id) == NULL);
   }
   RN_REQUIRE(n == c->brief_count);
   RN_REQUIRE(rn_list_empty(&c->complete) || c->frames != NULL);

@@ -22,9 +22,18 @@
 #include <ngtcp2/ngtcp2.h>
 
 #include "quic/quic_priv.h"
+#include "quic/quirks/frame.h"
 
 /* Room in front of each segment's data, for a frame's type, stream ID and length. */
 #define BRIEF_HEAD_BYTES 11u
+
+#define BRIEF_HELD_MOST    1000u /* a larger first frame without FIN begins a large message */
+#define BRIEF_PADDING_MOST 200   /* bytes that a packet of frames may be filled up with */
+/* In place of RN_QUIC_ACK_WAIT_NS, for several packets. */
+#define BRIEF_ACK_SOON_NS    UINT64_C(250000)
+#define BRIEF_ACK_PACKETS    8u
+#define BRIEF_ACK_WAIT_BYTES (2 * RN_QUIC_MIN_INITIAL)
+#define BRIEF_GAP_PACKETS    256u /* packets after a gap that are acknowledged in pairs */
 
 size_t brief_footprint(uint32_t streams);
 /* mem: zeroed. */
@@ -37,18 +46,44 @@ static inline struct rn_quic_stream **brief_cell(const struct rn_quic_conn *c, i
   return &c->q->brief[at & c->q->brief_mask];
 }
 
+static inline struct rn_quic_stream *brief_find(const struct rn_quic_conn *c, int64_t id) {
+  if (c->brief_count == 0)
+    return NULL;
+  struct rn_quic_stream *s = *brief_cell(c, id);
+  while (s != NULL && (s->id != id || s->conn != c))
+    s = s->brief_next;
+  return s;
+}
+
 /* Opens s as a brief stream and sets s->id. False: ngtcp2 has to open it. */
 bool brief_open(struct rn_quic_stream *s);
 /* s ends, or ngtcp2 takes it over. */
 void brief_leave(struct rn_quic_stream *s);
 
-struct frame;
+/* Whether the frame brings a whole message, the FIN that its sender held back, or nothing yet.
+ * had: bytes that came before. */
+static inline bool brief_is_usual(const struct frame *f, uint64_t had) {
+  if (f->offset != had)
+    return false;
+  if (had > 0)
+    return f->len == 0 && f->fin;
+  return f->fin || f->len <= BRIEF_HELD_MOST;
+}
+
+/* A new stream of the client. NULL: it was refused, and ngtcp2 has a stream for it now; or there
+ * was no memory for that, and c->no_memory is set. */
+struct rn_quic_stream *brief_accept(struct rn_quic_conn *c, int64_t id);
+/* Gives s such a frame, for which the peer had credit. */
+void brief_deliver(struct rn_quic_stream *s, const struct frame *f);
 /* Offers a STREAM frame. 1: it is done with; 0: it is ngtcp2's; else an error of ngtcp2. */
 int brief_take(ngtcp2_conn *ng, const struct frame *f);
 
 /* Call this for each packet that has to be acknowledged, after its frames are taken, and before
  * ngtcp2 counts it. Returns the number of such packets at which the ACK may wait no longer. */
 size_t brief_ack_threshold(ngtcp2_conn *ng, size_t packet_bytes);
+
+/* The longest time that any ACK waits. */
+uint64_t brief_ack_delay_most_ns(const ngtcp2_conn *ng);
 
 /* Call this after each datagram, also within a run. The sender of a full one has more, and may wait
  * for the ACK. */
@@ -60,6 +95,8 @@ static inline void brief_datagram_read(struct rn_quic_conn *c, size_t bytes) {
 /* If s is brief and has a whole message with FIN queued, makes it a frame in c->frames. False: s
  * has to wait, or ngtcp2 has to send its bytes. */
 bool brief_finish(struct rn_quic_stream *s);
+/* Closes the streams that wait only for their answer to be sent next. */
+void brief_close_complete(struct rn_quic_conn *c);
 /* Writes as many of c->frames as fit. Returns what ngtcp2_conn_writev_stream would. begun: the
  * packet has frames of streams already. before_bytes: the length of the packet before it in this
  * burst, if that had such frames too; else 0. *path may stay empty, which stands for c->path. */
@@ -83,6 +120,10 @@ bool brief_credit_waits(const struct rn_quic_conn *c);
 /* c has ended: gives back its flights. */
 void brief_end(struct rn_quic_conn *c);
 int brief_check(const struct rn_quic_conn *c);
+
+/* The first segment of the flight that ngtcp2 knows by this ID. */
+static inline struct seg *brief_flight(uint64_t id) { return (struct seg *)(uintptr_t)id; }
+void brief_flight_acked(struct rn_quic_conn *c, struct seg *first);
 
 /* Callbacks of ngtcp2: the flight `id` was acknowledged, or lost. */
 int brief_acked(ngtcp2_conn *ng, uint64_t id, void *user);

@@ -62,6 +62,19 @@ void *conn_mem_spare(struct rn_quic_conn *c, size_t size) {
   return take(c, sizeof(struct block) + size);
 }
 
+void *conn_mem_bare(struct rn_quic_conn *c, size_t bytes) {
+  const size_t before = rn_heap_in_use(c->q->heap);
+  void *mem = rn_heap_alloc(c->q->heap, bytes);
+  count_since(c, before);
+  return mem;
+}
+
+void conn_mem_free_bare(struct rn_quic_conn *c, void *mem) {
+  const size_t before = rn_heap_in_use(c->q->heap);
+  rn_heap_free(c->q->heap, mem);
+  count_since(c, before);
+}
+
 static void *mem_malloc(size_t size, void *conn) {
   struct rn_quic_conn *c = conn;
   const size_t whole = sizeof(struct block) + size;
@@ -73,16 +86,10 @@ static void *mem_malloc(size_t size, void *conn) {
   return p;
 }
 
-static void block_free(struct rn_quic_conn *c, struct block *b) {
-  const size_t before = rn_heap_in_use(c->q->heap);
-  rn_heap_free(c->q->heap, b);
-  count_since(c, before);
-}
-
 static void mem_free(void *ptr, void *conn) {
   struct rn_quic_conn *c = conn;
   if (ptr != NULL && ptr != c->q->plain)
-    block_free(c, give_up(ptr));
+    conn_mem_free_bare(c, give_up(ptr));
 }
 
 static void *mem_calloc(size_t n, size_t size, void *conn) {
@@ -125,7 +132,7 @@ void conn_mem_init(struct rn_quic_conn *c) {
 
 void conn_mem_release(struct rn_quic_conn *c) {
   while (!rn_list_empty(&c->blocks))
-    block_free(c, give_up((struct block *)(void *)c->blocks.next + 1));
+    conn_mem_free_bare(c, give_up((struct block *)(void *)c->blocks.next + 1));
 }
 
 size_t conn_mem_list(const struct rn_quic_conn *c, struct conn_block *out, size_t most) {

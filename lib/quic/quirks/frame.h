@@ -22,11 +22,34 @@ struct frame {
 };
 
 /* Reads a variable-length integer, and moves *at past it. False: it is not complete. */
-static inline bool read_varint(const uint8_t **at, const uint8_t *end, uint64_t *out) {
-  if (*at == end || (size_t)(end - *at) < ngtcp2_get_uvarintlen(*at))
+static inline __attribute__((always_inline)) bool read_varint(const uint8_t **at,
+                                                              const uint8_t *end, uint64_t *out) {
+  const uint8_t *from = *at;
+  if (from == end)
     return false;
-  *at = ngtcp2_get_uvarint(out, *at);
-  return true;
+  if (from[0] < 0x40) {
+    *out = from[0];
+    *at = from + 1;
+  } else if (from[0] < 0x80 && end - from >= 2) {
+    *out = (uint64_t)(from[0] & 0x3f) << 8 | from[1];
+    *at = from + 2;
+  } else if ((size_t)(end - from) >= ngtcp2_get_uvarintlen(from)) {
+    *at = ngtcp2_get_uvarint(out, from);
+  }
+  return *at != from;
+}
+
+/* Writes one, and returns its end. */
+static inline __attribute__((always_inline)) uint8_t *put_varint(uint8_t *at, uint64_t value) {
+  if (value < 0x40) {
+    *at = (uint8_t)value;
+    return at + 1;
+  }
+  if (value >= 0x4000)
+    return ngtcp2_put_uvarint(at, value);
+  at[0] = (uint8_t)(0x40 | value >> 8);
+  at[1] = (uint8_t)value;
+  return at + 2;
 }
 
 /* Reads the frame that from[0..len) begins with; len > 0. Any bytes are safe. False: it is no

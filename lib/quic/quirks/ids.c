@@ -12,7 +12,7 @@ static bool awaits_peer(const ngtcp2_conn *ng) {
 }
 
 bool ids_retire_all(struct rn_quic_conn *c) {
-  ngtcp2_conn *ng = c->ng;
+  ngtcp2_conn *ng = conn_ng(c);
   const uint64_t seq = ng->scid.last_seq + 1;
   ngtcp2_frame_chain *chain;
   ngtcp2_cid cid;
@@ -42,7 +42,7 @@ bool ids_retire_all(struct rn_quic_conn *c) {
 }
 
 bool ids_any_of(const struct rn_quic_conn *c, const struct rn_cid_codec *codec) {
-  for (ngtcp2_ksl_it it = ngtcp2_ksl_begin(&c->ng->scid.set); !ngtcp2_ksl_it_end(&it);
+  for (ngtcp2_ksl_it it = ngtcp2_ksl_begin(&conn_ng(c)->scid.set); !ngtcp2_ksl_it_end(&it);
        ngtcp2_ksl_it_next(&it)) {
     const ngtcp2_scid *ours = ngtcp2_ksl_it_get(&it);
     struct rn_cid id;
@@ -55,6 +55,6 @@ bool ids_any_of(const struct rn_quic_conn *c, const struct rn_cid_codec *codec) 
 }
 
 const ngtcp2_path *ids_validated_path(const struct rn_quic_conn *c) {
-  const ngtcp2_dcid *used = &c->ng->dcid.current;
+  const ngtcp2_dcid *used = &conn_ng(c)->dcid.current;
   return (used->flags & NGTCP2_DCID_FLAG_PATH_VALIDATED) != 0 ? &used->ps.path : NULL;
 }

@@ -4,7 +4,7 @@
  * After some silence we free the parts that ngtcp2 can rebuild by itself, and pack the rest into
  * one block, without the zero bytes. The next datagram, timer or call unpacks it.
  *
- *   c->ng, and its blocks in c->blocks  --conn_pack-->  c->packed, the only one of c->blocks
+ *   ngtcp2's blocks in c->blocks        --conn_pack-->  c->packed, the only one of c->blocks
  *                                       <--conn_unpack--
  *
  * Blocks come back at other addresses, so the pointers between them have to change. A word is a
@@ -165,7 +165,7 @@ struct packer {
 static bool find_parts(struct packer *k, struct rn_quic_conn *c) {
   struct conn_block block[PARTS_MOST];
   const size_t n = conn_mem_list(c, block, PARTS_MOST);
-  if (n > PARTS_MOST || block[0].mem != c->ng)
+  if (n > PARTS_MOST || block[0].mem != conn_ng(c))
     return false;
   k->parts = (uint32_t)n;
   k->low = UINT64_MAX;
@@ -258,7 +258,7 @@ static bool pack_part(struct packer *k, const struct part *p) {
 /* True if nothing is in flight or waiting. Then only c points into ngtcp2's memory, and ngtcp2's
  * pools of objects are not in use. */
 static bool is_quiet(const struct rn_quic_conn *c) {
-  const ngtcp2_conn *ng = c->ng;
+  const ngtcp2_conn *ng = conn_ng(c);
   const ngtcp2_rtb *sent = &ng->pktns.rtb;
   return conn_streams(c) == 0 && !brief_waits(c) && rn_list_empty(&c->dirty_node) &&
          rn_list_empty(&c->credit_node) && !c->close_wanted && !c->broken && !c->no_memory &&
@@ -326,20 +326,21 @@ static bool replace(struct rn_quic_conn *c, const struct packer *k) {
   struct packed *p = conn_mem_spare(c, sizeof(*p) + k->parts * sizeof(p->words[0]) + bytes + 8);
   if (p == NULL)
     return false;
-  ngtcp2_conn_get_conn_info(c->ng, &p->info);
-  p->ends_ns = ngtcp2_conn_get_idle_expiry(c->ng);
-  p->streams_left = ngtcp2_conn_get_streams_bidi_left(c->ng);
+  ngtcp2_conn_get_conn_info(conn_ng(c), &p->info);
+  p->ends_ns = ngtcp2_conn_get_idle_expiry(conn_ng(c));
+  p->streams_left = ngtcp2_conn_get_streams_bidi_left(conn_ng(c));
   p->parts = k->parts;
   memcpy(codes_of(p), k->codes, bytes);
-  rn_aead_ctx_rest(&c->ng->pktns.crypto.rx.ckm->aead_ctx);
-  rn_aead_ctx_rest(&c->ng->pktns.crypto.tx.ckm->aead_ctx);
+  rn_aead_ctx_rest(&conn_ng(c)->pktns.crypto.rx.ckm->aead_ctx);
+  rn_aead_ctx_rest(&conn_ng(c)->pktns.crypto.tx.ckm->aead_ctx);
   for (uint32_t i = 0; i < k->parts; i++) {
     p->words[i] = (uint16_t)k->part[i].words;
     wipe(c, k->part[i].word, k->part[i].words * 8);
   }
-  c->ng = NULL;
+  c->ng_held = NULL;
   c->packed = p;
   c->granted = 0;
+  c->has_small_calls = false;
   c->q->stats.packed++;
   return true;
 }
@@ -347,10 +348,10 @@ static bool replace(struct rn_quic_conn *c, const struct packer *k) {
 static bool conn_pack(struct rn_quic_conn *c) {
   if (!is_quiet(c))
     return false;
-  empty_pools(c->ng);
+  empty_pools(conn_ng(c));
   struct packer k;
   k.at = k.codes;
-  k.ng = c->ng;
+  k.ng = conn_ng(c);
   k.history = (struct history){ 0 };
   map_pointers(&k.map);
   bool fits = find_parts(&k, c);
@@ -427,7 +428,7 @@ static bool make_parts(struct rn_quic_conn *c, struct part part[PARTS_MOST]) {
 }
 
 static uint64_t stream_bytes(const struct rn_quic_conn *c) {
-  return c->ng->rx.offset + c->ng->tx.offset;
+  return conn_ng(c)->rx.offset + conn_ng(c)->tx.offset;
 }
 
 bool conn_unpack(struct rn_quic_conn *c) {
@@ -444,7 +445,7 @@ bool conn_unpack(struct rn_quic_conn *c) {
   explicit_bzero(&history, sizeof(history));
   wipe(c, p, (size_t)(at - (const uint8_t *)p));
   c->packed = NULL;
-  c->ng = c->tls.conn = (ngtcp2_conn *)(void *)part[0].word;
+  c->ng_held = c->tls.conn = (ngtcp2_conn *)(void *)part[0].word;
   c->woke_bytes = 1 + stream_bytes(c);
   c->q->stats.packed--;
   c->q->stats.unpacked++;
@@ -460,13 +461,23 @@ uint64_t packed_streams_left(const struct rn_quic_conn *c) { return c->packed->s
 
 static bool is_short(const struct rn_quic *q) { return q->heap_share->used > q->heap_share->free; }
 
+uint64_t pack_after_ns(const struct rn_quic *q) {
+  if (is_short(q))
+    return SHORT_NS < q->cfg.pack_after_ns ? SHORT_NS : q->cfg.pack_after_ns;
+  return q->cfg.packs_if_short ? 0 : q->cfg.pack_after_ns;
+}
+
+bool pack_has_grown(const struct rn_quic_conn *c) {
+  return c->q->heap_share->held[c->slot] > TRIM_BYTES && c->q->cfg.pack_after_ns != 0;
+}
+
 /* ngtcp2's pools keep the size of their busiest moment. A connection with keep-alive, or with a few
  * calls a second, is never silent for long enough to be packed, and would keep them for ever. */
 static void trim(struct rn_quic_conn *c) {
   const struct rn_quic *q = c->q;
-  if (q->heap_share->held[c->slot] <= TRIM_BYTES || clock_ns(q) < c->trim_at_ns || !is_quiet(c))
+  if (!pack_has_grown(c) || clock_ns(q) < c->trim_at_ns || !is_quiet(c))
     return;
-  empty_pools(c->ng);
+  empty_pools(conn_ng(c));
   c->trim_at_ns = clock_ns(q) + q->cfg.pack_after_ns;
 }
 
@@ -500,7 +511,7 @@ void pack_sooner(struct rn_quic *q) {
   for (uint32_t i = 0; i < LOOKED_AT; i++) {
     struct rn_quic_conn *c = &q->conns[q->pack_hand];
     q->pack_hand = (q->pack_hand + 1) % q->conn_fresh;
-    if (c->ng != NULL && c->confirmed && conn_streams(c) == 0 && c->pack_at_ns <= clock_ns(q) &&
+    if (conn_has_state(c) && c->confirmed && conn_streams(c) == 0 && c->pack_at_ns <= clock_ns(q) &&
         c->heard_ns + SHORT_NS <= clock_ns(q))
       conn_mark_dirty(c); /* pack_watch follows */
   }

@@ -17,9 +17,9 @@
  *   runs.c
  *       ngtcp2 keeps a record, a frame and a node of a tree for each sent packet. We keep one of
  *       each for a run of packets, and split it when needed. Ends with such records in ngtcp2.
- *   prefetch.c
- *       A small call touches a hundred cache lines of ngtcp2's state. We prefetch them, with
- *       private headers. Ends with a function that does so.
+ *   handover.c
+ *       A small call touches a hundred cache lines of ngtcp2's state. We take what it needs out of
+ *       that state, and put it back, with private headers. Ends with functions that do so.
  *   pack.c
  *       ngtcp2 keeps 20 KB for a connection on which nothing happens. We pack that, with private
  *       headers. Ends with functions that write a connection to a buffer and read it back.

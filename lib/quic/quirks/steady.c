@@ -2,7 +2,7 @@
 #include "quic/quirks/steady.h"
 
 static bool has_one_path(const struct rn_quic_conn *c) {
-  const ngtcp2_conn *ng = c->ng;
+  const ngtcp2_conn *ng = conn_ng(c);
   if ((ng->dcid.current.flags & NGTCP2_DCID_FLAG_PATH_VALIDATED) == 0 || ng->pv != NULL ||
       ngtcp2_ringbuf_len(&ng->rx.path_challenge.rb) != 0 ||
       ng->tx.ecn.state == NGTCP2_ECN_STATE_TESTING)
@@ -28,7 +28,7 @@ static bool has_its_ids(const ngtcp2_conn *ng) {
 }
 
 bool steady_review(struct rn_quic_conn *c) {
-  const ngtcp2_conn *ng = c->ng;
+  const ngtcp2_conn *ng = conn_ng(c);
   c->steady = c->confirmed && !c->q->steady_off && ng->state == NGTCP2_CS_POST_HANDSHAKE &&
               ng->in_pktns == NULL && ng->hs_pktns == NULL && ng->qlog.write == NULL &&
               has_one_key(ng) && has_its_ids(ng) && has_one_path(c);

@@ -16,6 +16,7 @@
 #include <endian.h>
 #include <string.h>
 
+#include "quic/crypto/packet_key.h"
 #include "quic/quic_priv.h"
 
 #include "ngtcp2_conn.h"
@@ -52,14 +53,60 @@ static inline bool has_other_frames(const ngtcp2_conn *ng) {
 /* What ngtcp2_conn_get_expiry returns, for a steady connection. */
 uint64_t steady_expiry(const ngtcp2_conn *ng);
 
-/* RFC 9001 section 5.3. */
-static inline void steady_nonce(uint8_t out[RN_AEAD_IV_BYTES], const ngtcp2_crypto_km *key,
-                                int64_t number) {
-  uint64_t low;
-  memcpy(&low, key->iv.base + 4, sizeof(low));
-  low ^= htobe64((uint64_t)number);
-  memcpy(out, key->iv.base, 4);
-  memcpy(out + 4, &low, sizeof(low));
+static inline size_t steady_packet_bytes(const ngtcp2_conn *ng, size_t cap) {
+  const uint64_t peers = ng->remote.transport_params->max_udp_payload_size;
+  cap = peers != 0 && peers < cap ? (size_t)peers : cap;
+  cap = ngtcp2_min(cap, ng->local.settings.max_tx_udp_payload_size);
+  return ngtcp2_min(cap, ng->dcid.current.max_udp_payload_size);
+}
+
+/* The NGTCP2_PKT_FLAG_* of the next packet. */
+static inline uint8_t steady_header_flags(const ngtcp2_conn *ng) {
+  const bool greased = ng->remote.transport_params->grease_quic_bit &&
+                       (ng->flags & NGTCP2_CONN_FLAG_CLEAR_FIXED_BIT) != 0;
+  const bool phase = (ng->pktns.crypto.tx.ckm->flags & NGTCP2_CRYPTO_KM_FLAG_KEY_PHASE_ONE) != 0;
+  return (uint8_t)((greased ? NGTCP2_PKT_FLAG_FIXED_BIT_CLEAR : 0) |
+                   (phase ? NGTCP2_PKT_FLAG_KEY_PHASE : 0));
+}
+
+/* Of a packet with these flags, without the length of its number. */
+static inline uint8_t steady_first_byte(uint8_t flags) {
+  return (uint8_t)(((flags & NGTCP2_PKT_FLAG_FIXED_BIT_CLEAR) != 0 ? 0 : NGTCP2_FIXED_BIT_MASK) |
+                   ((flags & NGTCP2_PKT_FLAG_KEY_PHASE) != 0 ? NGTCP2_SHORT_KEY_PHASE_BIT : 0));
+}
+
+static inline uint8_t steady_ecn_mark(const ngtcp2_conn *ng) {
+  return ng->tx.ecn.state == NGTCP2_ECN_STATE_CAPABLE ? NGTCP2_ECN_ECT_0 : NGTCP2_ECN_NOT_ECT;
+}
+
+#define STEADY_NUMBER_AT (1u + RN_CID_BYTES)
+
+/* What the short header of a received packet says. */
+struct steady_head {
+  size_t bytes;       /* with the packet number */
+  uint32_t skipped;   /* how far that number is ahead, if it is */
+  unsigned int flags; /* its first byte, without the spin bit and the length of the number */
+};
+
+/* Copies the first bytes of a packet to `head`, without their protection (RFC 9001 section 5.4).
+ * next: the number that is expected. */
+static inline struct steady_head steady_unmask(uint8_t head[32], const uint8_t *packet,
+                                               const uint8_t *mask, int64_t next) {
+  uint32_t given, bits;
+  memcpy(&given, packet + STEADY_NUMBER_AT, sizeof(given));
+  memcpy(&bits, mask + 1, sizeof(bits));
+  given ^= bits;
+  memcpy(head, packet, 32);
+  memcpy(head + STEADY_NUMBER_AT, &given, sizeof(given));
+  const uint8_t first = head[0] = packet[0] ^ (mask[0] & 0x1f);
+  const size_t number_bytes = (first & NGTCP2_PKT_NUMLEN_MASK) + 1u;
+  const size_t unused_bits = 32 - 8 * number_bytes;
+  return (struct steady_head){
+    .bytes = STEADY_NUMBER_AT + number_bytes,
+    .skipped = (be32toh(given) - ((uint32_t)next << unused_bits)) >> unused_bits,
+    .flags = first & (NGTCP2_HEADER_FORM_BIT | NGTCP2_FIXED_BIT_MASK |
+                      NGTCP2_SHORT_RESERVED_BIT_MASK | NGTCP2_SHORT_KEY_PHASE_BIT)
+  };
 }
 
 /* ---- steady_rx.c ---- */
@@ -67,6 +114,10 @@ static inline void steady_nonce(uint8_t out[RN_AEAD_IV_BYTES], const ngtcp2_cryp
 /* Reads the first datagrams of d[0..n), which have short headers, one path and one DCID. Returns
  * how many; 0: ngtcp2 has to read the first. *err is 0, or an error of ngtcp2 that ends c. */
 size_t steady_read(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n, int *err);
+
+struct frame;
+/* Takes one STREAM frame of a packet that is counted elsewhere. Returns 0, or such an error. */
+int steady_take_stream(struct rn_quic_conn *c, const struct frame *f);
 
 /* ---- steady_tx.c ----
  *

@@ -2,13 +2,12 @@
  *
  * A packet is authenticated and parsed to its end before anything changes. If it has a frame that
  * is not ours, ngtcp2 reads it from the start. */
+#include "quic/fast/prefetch.h"
 #include "quic/quirks/brief.h"
 #include "quic/quirks/frame.h"
-#include "quic/quirks/prefetch.h"
 #include "quic/quirks/steady.h"
 
-#define NUMBER_AT  (1u + RN_CID_BYTES)
-#define PACKET_MIN (NUMBER_AT + STEADY_SAMPLE_AFTER + NGTCP2_HP_SAMPLELEN + 1u)
+#define PACKET_MIN (STEADY_NUMBER_AT + STEADY_SAMPLE_AFTER + NGTCP2_HP_SAMPLELEN + 1u)
 #define PACKET_MAX 9216u
 #define FETCH_MAX  1500u
 #define FRAMES_MAX 64u /* STREAM frames of one packet: as many as brief.c writes */
@@ -35,30 +34,19 @@ static inline size_t unprotect(const ngtcp2_conn *ng, const struct rn_dgram *d, 
   if (d->len < PACKET_MIN || d->len > PACKET_MAX || next > NGTCP2_MAX_PKT_NUM - SKIP_MAX ||
       next < key->pkt_num ||
       ng->callbacks.hp_mask(mask, &ns->crypto.ctx.hp, &ns->crypto.rx.hp_ctx,
-                            d->data + NUMBER_AT + STEADY_SAMPLE_AFTER) != 0)
+                            d->data + STEADY_NUMBER_AT + STEADY_SAMPLE_AFTER) != 0)
     return 0;
-  uint32_t given, bits;
-  memcpy(&given, d->data + NUMBER_AT, sizeof(given));
-  memcpy(&bits, mask + 1, sizeof(bits));
-  given ^= bits;
-  memcpy(head, d->data, sizeof(head));
-  memcpy(head + NUMBER_AT, &given, sizeof(given));
-  head[0] ^= mask[0] & 0x1f;
-  const size_t number_bytes = (head[0] & NGTCP2_PKT_NUMLEN_MASK) + 1u;
-  const size_t head_bytes = NUMBER_AT + number_bytes, unused_bits = 32 - 8 * number_bytes;
-  const unsigned int checked = NGTCP2_HEADER_FORM_BIT | NGTCP2_FIXED_BIT_MASK |
-                               NGTCP2_SHORT_RESERVED_BIT_MASK | NGTCP2_SHORT_KEY_PHASE_BIT;
+  const struct steady_head h = steady_unmask(head, d->data, mask, next);
   const unsigned int phase =
       (key->flags & NGTCP2_CRYPTO_KM_FLAG_KEY_PHASE_ONE) != 0 ? NGTCP2_SHORT_KEY_PHASE_BIT : 0;
-  const uint32_t skipped = (be32toh(given) - ((uint32_t)next << unused_bits)) >> unused_bits;
-  if ((head[0] & checked) != (NGTCP2_FIXED_BIT_MASK | phase) || skipped > SKIP_MAX)
+  if (h.flags != (NGTCP2_FIXED_BIT_MASK | phase) || h.skipped > SKIP_MAX)
     return 0;
-  *out_number = next + skipped;
-  steady_nonce(nonce, key, *out_number);
-  if (ng->callbacks.decrypt(out, &ns->crypto.ctx.aead, &key->aead_ctx, d->data + head_bytes,
-                            d->len - head_bytes, nonce, RN_AEAD_IV_BYTES, head, head_bytes) != 0)
+  *out_number = next + h.skipped;
+  rn_packet_nonce(nonce, key->iv.base, *out_number);
+  if (ng->callbacks.decrypt(out, &ns->crypto.ctx.aead, &key->aead_ctx, d->data + h.bytes,
+                            d->len - h.bytes, nonce, RN_AEAD_IV_BYTES, head, h.bytes) != 0)
     return 0;
-  return d->len - head_bytes - RN_AEAD_TAG_BYTES;
+  return d->len - h.bytes - RN_AEAD_TAG_BYTES;
 }
 
 /* ---- frames ---- */
@@ -122,11 +110,11 @@ static int deliver(ngtcp2_conn *ng, ngtcp2_strm *strm, const struct frame *f) {
 }
 
 static inline int take_stream(struct rn_quic_conn *c, const struct frame *f) {
-  ngtcp2_strm *strm = continued_by(c->ng, f);
+  ngtcp2_strm *strm = continued_by(conn_ng(c), f);
   c->q->expected.room = 0;
   if (strm != NULL)
-    return deliver(c->ng, strm, f);
-  const int taken = brief_take(c->ng, f);
+    return deliver(conn_ng(c), strm, f);
+  const int taken = brief_take(conn_ng(c), f);
   if (taken != 0)
     return taken < 0 ? taken : 0;
   ngtcp2_vec data = { .base = (uint8_t *)f->data, .len = f->len };
@@ -136,11 +124,13 @@ static inline int take_stream(struct rn_quic_conn *c, const struct frame *f) {
                                   .offset = f->offset,
                                   .datacnt = f->len > 0,
                                   .data = &data };
-  return conn_recv_stream(c->ng, &general, clock_ns(c->q));
+  return conn_recv_stream(conn_ng(c), &general, clock_ns(c->q));
 }
 
+int steady_take_stream(struct rn_quic_conn *c, const struct frame *f) { return take_stream(c, f); }
+
 static int take_frames(struct rn_quic_conn *c, struct contents *all) {
-  ngtcp2_conn *ng = c->ng;
+  ngtcp2_conn *ng = conn_ng(c);
   int err = 0;
   if (all->count > 1 && !c->server && prefetch_pays(c->q))
     prefetch_answers(c, all->streams, all->count);
@@ -182,7 +172,7 @@ static inline int note_number(ngtcp2_pktns *ns, int64_t number, uint8_t ecn, boo
 /* elicits: the packet has to be acknowledged. */
 static inline int note_packet(struct rn_quic_conn *c, const struct rn_dgram *d, int64_t number,
                               bool elicits) {
-  ngtcp2_conn *ng = c->ng;
+  ngtcp2_conn *ng = conn_ng(c);
   ngtcp2_acktr *acks = &ng->pktns.acktr;
   const int err = note_number(&ng->pktns, number, d->ecn, elicits, clock_ns(c->q));
   if (elicits) {
@@ -249,7 +239,7 @@ static uint64_t fewer(uint64_t a, uint64_t b) { return a < b ? a : b; }
 /* Takes up the offer of rn_quic_stream_expect, which the owner made when it got `last`. The credit
  * of a stream with a rate limit would depend on how many bytes come at a time. */
 static int read_in_place(struct rn_quic_conn *c, struct reading *r, const struct frame *last) {
-  ngtcp2_conn *ng = c->ng;
+  ngtcp2_conn *ng = conn_ng(c);
   const struct expected offer = c->q->expected;
   struct frame run = { .id = last->id,
                        .offset = last->offset + last->len,
@@ -278,7 +268,7 @@ static int read_all(struct rn_quic_conn *c, struct reading *r) {
   struct contents all;
   int err = 0;
   while (r->next < r->end && err == 0 && goes_on(c)) {
-    const size_t len = r->len != 0 ? r->len : unprotect_next(c->ng, r, r->plain);
+    const size_t len = r->len != 0 ? r->len : unprotect_next(conn_ng(c), r, r->plain);
     if (len == 0 || !parse(r->plain, len, &all))
       break;
     const struct rn_dgram *d = r->next++;
@@ -293,7 +283,7 @@ static int read_all(struct rn_quic_conn *c, struct reading *r) {
 }
 
 size_t steady_read(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n, int *err) {
-  ngtcp2_conn *ng = c->ng;
+  ngtcp2_conn *ng = conn_ng(c);
   *err = 0;
   if (!c->cid_known || d->len < PACKET_MIN || memcmp(d->data + 1, c->cid, RN_CID_BYTES) != 0 ||
       !rn_path_eq(&d->path, &c->path) || !is_steady(c))

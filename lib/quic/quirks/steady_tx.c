@@ -22,7 +22,7 @@ static inline bool pacing_allows(ngtcp2_conn *ng, uint64_t now_ns) {
 
 /* Whether a packet may go now, gets the next number, and has nothing of ngtcp2's but an ACK. */
 static inline bool may_send(struct rn_quic_conn *c) {
-  ngtcp2_conn *ng = c->ng;
+  ngtcp2_conn *ng = conn_ng(c);
   const ngtcp2_pktns *ns = &ng->pktns;
   return is_steady(c) && ng->cstat.bytes_in_flight < ng->cstat.cwnd &&
          ns->tx.last_pkt_num < NGTCP2_MAX_PKT_NUM &&
@@ -32,25 +32,10 @@ static inline bool may_send(struct rn_quic_conn *c) {
 
 /* ---- packets ---- */
 
-static inline size_t packet_bytes(const ngtcp2_conn *ng, size_t cap) {
-  const uint64_t peers = ng->remote.transport_params->max_udp_payload_size;
-  cap = peers != 0 && peers < cap ? (size_t)peers : cap;
-  cap = ngtcp2_min(cap, ng->local.settings.max_tx_udp_payload_size);
-  return ngtcp2_min(cap, ng->dcid.current.max_udp_payload_size);
-}
-
 /* RFC 9000 section 17.1. */
 static inline size_t number_bytes(const ngtcp2_pktns *ns) {
   const uint64_t range = 2 * (uint64_t)(ns->tx.last_pkt_num + 1 - ns->rtb.largest_acked_tx_pkt_num);
   return range <= 1u << 8 ? 1 : range <= 1u << 16 ? 2 : range <= 1u << 24 ? 3 : 4;
-}
-
-static inline uint8_t header_flags(const ngtcp2_conn *ng) {
-  const bool greased = ng->remote.transport_params->grease_quic_bit &&
-                       (ng->flags & NGTCP2_CONN_FLAG_CLEAR_FIXED_BIT) != 0;
-  const bool phase = (ng->pktns.crypto.tx.ckm->flags & NGTCP2_CRYPTO_KM_FLAG_KEY_PHASE_ONE) != 0;
-  return (uint8_t)((greased ? NGTCP2_PKT_FLAG_FIXED_BIT_CLEAR : 0) |
-                   (phase ? NGTCP2_PKT_FLAG_KEY_PHASE : 0));
 }
 
 /* Of the next packet, which is as long as it may be. */
@@ -58,8 +43,8 @@ static inline struct steady_shape next_shape(const ngtcp2_conn *ng, size_t cap) 
   const size_t n = number_bytes(&ng->pktns);
   return (struct steady_shape){ .number_bytes = n,
                                 .head_bytes = 1 + ng->dcid.current.cid.datalen + n,
-                                .bytes = packet_bytes(ng, cap),
-                                .flags = header_flags(ng) };
+                                .bytes = steady_packet_bytes(ng, cap),
+                                .flags = steady_header_flags(ng) };
 }
 
 /* Writes the header of the next packet, and changes a few bytes behind it. */
@@ -67,10 +52,7 @@ static inline void put_header(const ngtcp2_conn *ng, const struct steady_shape *
   const ngtcp2_cid *dcid = &ng->dcid.current.cid;
   const uint32_t number =
       htobe32((uint32_t)(ng->pktns.tx.last_pkt_num + 1) << (32 - 8 * p->number_bytes));
-  buf[0] =
-      (uint8_t)(((p->flags & NGTCP2_PKT_FLAG_FIXED_BIT_CLEAR) != 0 ? 0 : NGTCP2_FIXED_BIT_MASK) |
-                ((p->flags & NGTCP2_PKT_FLAG_KEY_PHASE) != 0 ? NGTCP2_SHORT_KEY_PHASE_BIT : 0) |
-                (p->number_bytes - 1));
+  buf[0] = (uint8_t)(steady_first_byte(p->flags) | (p->number_bytes - 1));
   memcpy(buf + 1, dcid->data, sizeof(dcid->data));
   memcpy(buf + 1 + dcid->datalen, &number, sizeof(number));
 }
@@ -83,7 +65,7 @@ static inline int protect(ngtcp2_conn *ng, const struct steady_shape *p, uint8_t
   ngtcp2_crypto_km *key = ns->crypto.tx.ckm;
   uint8_t nonce[16], mask[NGTCP2_HP_SAMPLELEN];
   uint8_t *payload = buf + p->head_bytes, *number = payload - p->number_bytes;
-  steady_nonce(nonce, key, ++ns->tx.last_pkt_num);
+  rn_packet_nonce(nonce, key->iv.base, ++ns->tx.last_pkt_num);
   if (ng->callbacks.encrypt(payload, &ns->crypto.ctx.aead, &key->aead_ctx, frames,
                             p->bytes - p->head_bytes - RN_AEAD_TAG_BYTES, nonce, RN_AEAD_IV_BYTES,
                             buf, p->head_bytes) != 0 ||
@@ -96,10 +78,6 @@ static inline int protect(ngtcp2_conn *ng, const struct steady_shape *p, uint8_t
   key->use_count++;
   ng->tx.pacing.pktlen += p->bytes;
   return 0;
-}
-
-static inline uint8_t ecn_mark(const ngtcp2_conn *ng) {
-  return ng->tx.ecn.state == NGTCP2_ECN_STATE_CAPABLE ? NGTCP2_ECN_ECT_0 : NGTCP2_ECN_NOT_ECT;
 }
 
 /* What a sent packet does to ngtcp2's timers. */
@@ -117,12 +95,12 @@ static void restart_timers(ngtcp2_conn *ng, uint64_t now_ns) {
  * kind: the NGTCP2_RTB_ENTRY_FLAG_* of the frame. */
 static inline int record(struct rn_quic_conn *c, const struct steady_shape *p, size_t count,
                          ngtcp2_frame_chain *frame, uint16_t kind) {
-  ngtcp2_conn *ng = c->ng;
+  ngtcp2_conn *ng = conn_ng(c);
   ngtcp2_pktns *ns = &ng->pktns;
   const uint64_t now_ns = clock_ns(c->q);
   const int64_t number = ns->tx.last_pkt_num;
   const size_t bytes = count * p->bytes;
-  const bool marked = ecn_mark(ng) != NGTCP2_ECN_NOT_ECT;
+  const bool marked = steady_ecn_mark(ng) != NGTCP2_ECN_NOT_ECT;
   const uint16_t flags = NGTCP2_RTB_ENTRY_FLAG_ACK_ELICITING | NGTCP2_RTB_ENTRY_FLAG_PTO_ELICITING |
                          kind | (marked ? NGTCP2_RTB_ENTRY_FLAG_ECN : 0);
   const ngtcp2_pkt_hd hd = { .pkt_num = number, .type = NGTCP2_PKT_1RTT, .flags = p->flags };
@@ -160,7 +138,7 @@ static inline int record(struct rn_quic_conn *c, const struct steady_shape *p, s
 /* Writes the ACK that waits, if any, as the first frame. Returns its length, or a negative number
  * if it is longer than room. */
 static ngtcp2_ssize put_ack(struct rn_quic_conn *c, uint8_t *at, size_t room) {
-  ngtcp2_acktr *acks = &c->ng->pktns.acktr;
+  ngtcp2_acktr *acks = &conn_ng(c)->pktns.acktr;
   ngtcp2_ack_range ranges[NGTCP2_MAX_ACK_RANGES];
   ngtcp2_ack ack = { .ranges = ranges };
   if (ngtcp2_acktr_create_ack_frame(acks, &ack, NGTCP2_PKT_1RTT, clock_ns(c->q), 0,
@@ -169,7 +147,7 @@ static ngtcp2_ssize put_ack(struct rn_quic_conn *c, uint8_t *at, size_t room) {
   const ngtcp2_ssize len = ngtcp2_pkt_encode_ack_frame(at, room, &ack);
   if (len > 0) {
     ngtcp2_acktr_commit_ack(acks);
-    ngtcp2_acktr_add_ack(acks, c->ng->pktns.tx.last_pkt_num + 1, ack.largest_ack);
+    ngtcp2_acktr_add_ack(acks, conn_ng(c)->pktns.tx.last_pkt_num + 1, ack.largest_ack);
   }
   return len;
 }
@@ -178,7 +156,7 @@ static ngtcp2_ssize put_ack(struct rn_quic_conn *c, uint8_t *at, size_t room) {
 
 ngtcp2_ssize steady_write_frames(struct rn_quic_conn *c, const struct steady_frames *f,
                                  uint8_t *buf, size_t cap, uint8_t *ecn) {
-  ngtcp2_conn *ng = c->ng;
+  ngtcp2_conn *ng = conn_ng(c);
   if (!may_send(c))
     return 0;
   struct steady_shape p = next_shape(ng, cap);
@@ -208,7 +186,7 @@ ngtcp2_ssize steady_write_frames(struct rn_quic_conn *c, const struct steady_fra
   err = record(c, &p, 1, frame, NGTCP2_RTB_ENTRY_FLAG_DATAGRAM);
   if (err != 0)
     return err;
-  *ecn = ecn_mark(ng);
+  *ecn = steady_ecn_mark(ng);
   c->q->steady.small++;
   return (ngtcp2_ssize)p.bytes;
 }
@@ -234,7 +212,7 @@ static uint64_t gather(const struct rn_quic_stream *s, ngtcp2_stream *f) {
 /* How many bytes s may send so that some are left, and credit too. The packet after these may get
  * FIN, or a frame that says that the sender is blocked. */
 static uint64_t bytes_before_last(const struct rn_quic_stream *s, const ngtcp2_strm *strm) {
-  const ngtcp2_conn *ng = s->conn->ng;
+  const ngtcp2_conn *ng = conn_ng(s->conn);
   const uint64_t all = fewer(fewer(s->queued_end, strm->tx.max_offset) - strm->tx.offset,
                              ng->tx.max_offset - ng->tx.offset);
   return all > 0 ? all - 1 : 0;
@@ -249,7 +227,7 @@ static uint64_t last_offset_like(uint64_t offset) {
  * Reno and the rate limit of a stream round their sums for each packet, so they get no runs. */
 static uint64_t followers(const struct steady_run *run) {
   const struct rn_quic_conn *c = run->s->conn;
-  const ngtcp2_conn *ng = c->ng;
+  const ngtcp2_conn *ng = conn_ng(c);
   const ngtcp2_pktns *ns = &ng->pktns;
   const uint64_t window = fewer(ng->cstat.cwnd, order_window(c));
   if (run->ack_bytes != 0 || window <= ng->cstat.bytes_in_flight || order_is_small(run->s) ||
@@ -268,7 +246,7 @@ static uint64_t followers(const struct steady_run *run) {
 
 bool steady_run_begin(struct steady_run *run, struct rn_quic_stream *s, uint8_t *buf, size_t cap) {
   struct rn_quic_conn *c = s->conn;
-  ngtcp2_conn *ng = c->ng;
+  ngtcp2_conn *ng = conn_ng(c);
   if (order_unsent(s) < RN_QUIC_MIN_INITIAL)
     return false;
   ngtcp2_strm *strm = ngtcp2_map_find(&ng->strms, (uint64_t)s->id);
@@ -294,7 +272,7 @@ bool steady_run_begin(struct steady_run *run, struct rn_quic_stream *s, uint8_t 
   if (order_is_small(s))
     order_sends_small(c);
   run->shape = p;
-  run->ecn = ecn_mark(ng);
+  run->ecn = steady_ecn_mark(ng);
   run->s = s;
   run->strm = strm;
   run->ack_bytes = (size_t)ack_bytes;
@@ -323,7 +301,7 @@ static inline int protect_in_place(const struct steady_run *run, uint8_t *buf) {
   uint8_t *frame = data + run->len - (p->bytes - p->head_bytes - RN_AEAD_TAG_BYTES);
   memcpy(kept, data - sizeof(kept), sizeof(kept));
   put_frame_head(frame, run);
-  const int err = protect(s->conn->ng, p, buf, frame);
+  const int err = protect(conn_ng(s->conn), p, buf, frame);
   memcpy(data - sizeof(kept), kept, sizeof(kept));
   return err;
 }
@@ -340,13 +318,13 @@ static int protect_copy(const struct steady_run *run, uint8_t *buf) {
     at += n;
     left -= n;
   }
-  return protect(s->conn->ng, &run->shape, buf, frames);
+  return protect(conn_ng(s->conn), &run->shape, buf, frames);
 }
 
 int steady_run_write(struct steady_run *run, uint8_t *buf) {
   struct rn_quic_stream *s = run->s;
   if (run->count > 0)
-    put_header(s->conn->ng, &run->shape, buf);
+    put_header(conn_ng(s->conn), &run->shape, buf);
   const bool in_one_piece = run->ack_bytes == 0 && s->cur_off >= RN_QUIC_BORROWED_BYTES &&
                             s->cur->len - s->cur_off >= run->len;
   const int err = in_one_piece ? protect_in_place(run, buf) : protect_copy(run, buf);
@@ -360,9 +338,9 @@ int steady_run_end(struct steady_run *run) {
   const size_t len = run->count * run->len;
   run->strm->tx.offset += len;
   run->strm->flags |= NGTCP2_STRM_FLAG_ANY_SENT;
-  c->ng->tx.offset += len;
+  conn_ng(c)->tx.offset += len;
   c->q->steady.large += run->count;
-  ngtcp2_frame_chain *frame = runs_frame(c->ng, &run->frame, len);
+  ngtcp2_frame_chain *frame = runs_frame(conn_ng(c), &run->frame, len);
   if (frame == NULL)
     return NGTCP2_ERR_NOMEM;
   return record(c, &run->shape, run->count, frame, NGTCP2_RTB_ENTRY_FLAG_RETRANSMITTABLE);
@@ -376,7 +354,7 @@ static bool is_ack_due(const ngtcp2_conn *ng, uint64_t now_ns) {
 }
 
 bool steady_write_nothing(struct rn_quic_conn *c) {
-  ngtcp2_conn *ng = c->ng;
+  ngtcp2_conn *ng = conn_ng(c);
   const uint64_t now_ns = clock_ns(c->q);
   if (is_ack_due(ng, now_ns) ||
       ngtcp2_tstamp_elapsed(ng->keep_alive.last_ts, ng->keep_alive.timeout, now_ns) || !may_send(c))

@@ -157,6 +157,12 @@ struct rn_tls_lifetime {
 
 /* One connection's TLS state; embedded in quic/conn. Stays where it is from init to fini. */
 struct rn_tls_conn {
+  /* Each call reads these. */
+  struct rn_identity *peer; /* the peer's certificate; NULL: none, or the handshake goes on */
+  bool peer_has_claims;     /* rn_quic_conn_has_claims */
+  bool peer_has_marks;      /* rn_quic_conn_has_marks */
+  bool blocks; /* the ALPN name is rpcnet/1; of a client that is early: that of its ticket */
+
   void *ssl; /* SSL; NULL once released */
   ngtcp2_conn *conn;
   struct rn_aead_pool *aead;
@@ -165,7 +171,6 @@ struct rn_tls_conn {
   struct rn_tls_rx_block *rx_head; /* the oldest block, not yet released by TLS */
   struct rn_tls_rx_block *rx_tail;
   struct rn_sign_job *sign; /* the paused signature, if any */
-  struct rn_identity *peer; /* the peer's certificate; NULL: none, or the handshake goes on */
   uint8_t *local_tp;
   struct rn_kept_ticket *next_ticket; /* client: the place for the ticket that will come */
   int64_t session_end_s;              /* of the offered ticket; Unix time */
@@ -191,10 +196,7 @@ struct rn_tls_conn {
   bool ending;                        /* in fini: callbacks leave conn alone */
   /* Set when TLS needs a signature: the endpoint then calls rn_tls_sign_request. */
   bool sign_wanted;
-  bool peer_has_claims; /* rn_quic_conn_has_claims */
-  bool peer_has_marks;  /* rn_quic_conn_has_marks */
-  bool blocks_allowed;  /* rn_tls_allow_blocks */
-  bool blocks; /* the ALPN name is rpcnet/1; of a client that is early: that of its ticket */
+  bool blocks_allowed; /* rn_tls_allow_blocks */
 };
 
 /* Makes the SSL of one connection. server_name is for the client role only; NULL: no SNI, any name.

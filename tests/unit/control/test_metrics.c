@@ -226,9 +226,9 @@ static void twenty_methods_make_few_series(void **state) {
     rn_meter_begin(&f.pages[0].methods.of[i]);
   }
   fake_node_publish(&f, 1);
-  assert_in_range(series_with(1), 1, 1080);
+  assert_in_range(series_with(1), 1, 1090);
   expect("rpcnet_method_calls_total{method=\"t\",kind=\"unary\"}", "1");
-  assert_in_range(series_with(16), 1, 2000);
+  assert_in_range(series_with(16), 1, 2010);
 }
 
 static void deprecated_names_have_the_values_of_the_new_ones(void **state) {

@@ -135,9 +135,11 @@ TEST(calls_with_pauses_take_one_datagram_each_way) {
 TEST(no_timer_fires_for_pacing_when_all_is_sent) {
   struct world w;
   begin_near(&w, 25 * MS);
+  w.client.q->cfg.no_fast_paths = true;
   call(&w, params, 32);
   run_ms(&w, 15, NULL);
-  assert_true(w.client.conn->ng->tx.pacing.next_ts < net_now(w.net)); /* a timer would clear it */
+  assert_true(conn_ng(w.client.conn)->tx.pacing.next_ts <
+              net_now(w.net)); /* a timer would clear it */
   world_end(&w);
 }
 

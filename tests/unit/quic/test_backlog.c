@@ -73,9 +73,9 @@ TEST(later_probes_wait_for_the_queue_too) {
   (void)ms_until_probe(&w, 0, 0);
   rn_quic_behind(w.client.q, net_now(w.net), 0);
   run_ms(&w, 500, NULL);
-  assert_int_equal(w.client.conn->ng->cstat.pto_count, 1);
+  assert_int_equal(conn_ng(w.client.conn)->cstat.pto_count, 1);
   rn_quic_caught_up(w.client.q);
   run_ms(&w, 300, NULL);
-  assert_true(w.client.conn->ng->cstat.pto_count > 1);
+  assert_true(conn_ng(w.client.conn)->cstat.pto_count > 1);
   world_end(&w);
 }

@@ -180,6 +180,7 @@ static void run_mix(uint64_t seed, bool brief_off, struct outcome *out) {
   taking.stream.reset = client_reset;
   w.server.params.events = &serving;
   w.client.params.events = &taking;
+  (client_is_told ? &w.server : &w.client)->params.config.no_fast_paths = true; /* for encrypt */
   world_start(&w);
   told->q->brief_off = brief_off;
   if (client_is_told)
@@ -395,7 +396,7 @@ static void client_that_ignores_the_connections_window_is_closed(void **state) {
   world_start(w);
   connect_world(w);
   run_ms(w, 100, NULL);
-  w->client.conn->ng->tx.max_offset = 1 << 20;
+  conn_ng(w->client.conn)->tx.max_offset = 1 << 20;
   uint8_t bytes[500] = { 1 };
   for (int i = 0; i < 10; i++)
     call(w, bytes, sizeof(bytes));
@@ -410,11 +411,12 @@ static void habits_of_the_published_client_keep_the_short_paths(void **state) {
   struct world *w = *state;
   struct rn_quic_stream *s;
   begin_echo(w);
+  w->client.params.config.no_fast_paths = true; /* for encrypt */
   world_start(w);
   connect_world(w);
   run_ms(w, 1000, NULL);
   assert_int_equal(rn_quic_stream_open(w->client.conn, &s), RN_OK);
-  w->client.conn->ng->callbacks.encrypt = encrypt;
+  conn_ng(w->client.conn)->callbacks.encrypt = encrypt;
   client_is_told = false;
   put_data(0, 0, 0, false);
   put_data(0, 0, 10, true);
@@ -422,12 +424,13 @@ static void habits_of_the_published_client_keep_the_short_paths(void **state) {
   assert_int_equal(brief_ones, 1);
   assert_int_equal(others, 0);
 
-  const uint64_t general = w->server.q->stats.rx_datagrams - w->server.q->steady.read;
-  w->client.conn->ng->pktns.tx.last_pkt_num++;
+  const struct rn_quic_stats *stats = &w->server.q->stats;
+  const uint64_t general = stats->rx_datagrams + stats->tx_datagrams - stats->fast_datagrams;
+  conn_ng(w->client.conn)->pktns.tx.last_pkt_num++;
   call(w, "call", 4);
   run_ms(w, 100, NULL);
   assert_int_equal(brief_ones, 2);
-  assert_int_equal(w->server.q->stats.rx_datagrams - w->server.q->steady.read, general);
+  assert_int_equal(stats->rx_datagrams + stats->tx_datagrams - stats->fast_datagrams, general);
 }
 
 static void echo_all_but_the_first(void *app, struct rn_quic_stream *s, const uint8_t *data,

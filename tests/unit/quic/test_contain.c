@@ -58,6 +58,7 @@ static void begin(struct world *w) {
   w->events.stream.data = on_data;
   w->server.params.events = &w->events;
   w->server.echo = true;
+  w->server.params.config.no_fast_paths = true; /* the assertions are ngtcp2's */
   peer_start(&w->server, NULL, NULL);
   struct rn_addr to = addr(9, 8080);
   net_add(w->net, w->server.q, &to)->link.delay_ns = MS;

@@ -218,7 +218,7 @@ static ngtcp2_conn *send_runs(struct world *w) {
   call(w, bytes, 5000);
   run_ms(w, 1000, NULL);
   struct rn_quic_stream *s = open_stream(w);
-  ngtcp2_conn *ng = w->client.conn->ng;
+  ngtcp2_conn *ng = conn_ng(w->client.conn);
   ng->cstat.cwnd = 2 * sizeof(bytes);
   ng->cstat.pacing_interval_m = 1;
   w->client_host->link.loss = 1;

@@ -63,7 +63,7 @@ static uint64_t send_gaps(uint32_t streams) {
   run_ms(&w, 100, NULL);
   for (uint64_t offset = 2; !is_closed(NULL) && offset < WINDOW;) {
     for (uint32_t n = 0; n < 200; n++, offset += n % streams == 0 ? 2u : 0u, sent++) {
-      ngtcp2_conn *ng = w.client.conn->ng;
+      ngtcp2_conn *ng = conn_ng(w.client.conn);
       ngtcp2_strm *strm = ngtcp2_conn_find_stream(ng, rn_quic_stream_id(all[n % streams]));
       ngtcp2_frame_chain *chain;
       assert_int_equal(
@@ -104,7 +104,7 @@ TEST_WITH(gaps_in_many_streams_end_at_the_share_of_the_heap, setup, teardown) {
 static ngtcp2_strm *sent_in_pieces(uint64_t count, uint64_t bytes) {
   assert_int_equal(rn_quic_stream_write(open_stream(&w), "x", 1, false), RN_OK);
   run_ms(&w, 100, NULL);
-  ngtcp2_strm *strm = ngtcp2_conn_find_stream(w.server.conn->ng, 0);
+  ngtcp2_strm *strm = ngtcp2_conn_find_stream(conn_ng(w.server.conn), 0);
   strm->tx.offset = 1 + count * bytes;
   return strm;
 }
@@ -112,7 +112,7 @@ static ngtcp2_strm *sent_in_pieces(uint64_t count, uint64_t bytes) {
 /* How many pieces can wait for their retransmission. */
 static uint64_t lost_pieces(uint64_t count, uint64_t bytes) {
   ngtcp2_strm *strm = sent_in_pieces(count, bytes);
-  ngtcp2_conn *ng = w.server.conn->ng;
+  ngtcp2_conn *ng = conn_ng(w.server.conn);
   uint64_t n = 0;
   for (ngtcp2_frame_chain *chain; n < count; n++) {
     if (ngtcp2_frame_chain_objalloc_new(&chain, &ng->frc_objalloc) != 0)

@@ -118,7 +118,8 @@ static void idle_connections_fit_their_documented_size(void **state) {
   pki_free(pki);
 }
 
-static void a_busy_connection_takes_at_most_22_kb(void **state) {
+/* On the fast path, the heap also has the expanded keys, which otherwise lie beside it. */
+static void a_busy_connection_takes_at_most_24_kb(void **state) {
   struct world *w = *state;
   for (int i = 0; i < 200; i++) {
     call(w, "call", 4);
@@ -127,7 +128,7 @@ static void a_busy_connection_takes_at_most_22_kb(void **state) {
   assert_int_equal(w->client.fins, 200);
   print_message("a busy connection takes %u bytes of the heap\n",
                 (unsigned)rn_quic_stats(w->server.q)->heap_bytes);
-  assert_in_range(rn_quic_stats(w->server.q)->heap_bytes, sizeof(struct rn_quic_conn), 22000);
+  assert_in_range(rn_quic_stats(w->server.q)->heap_bytes, sizeof(struct rn_quic_conn), 24000);
   assert_int_equal(rn_quic_stats(w->server.q)->packed, 0);
 }
 
@@ -145,7 +146,7 @@ int main(void) {
   const struct CMUnitTest tests[] = {
     cmocka_unit_test(the_least_is_enough),
     cmocka_unit_test(idle_connections_fit_their_documented_size),
-    CONNECTED(a_busy_connection_takes_at_most_22_kb),
+    CONNECTED(a_busy_connection_takes_at_most_24_kb),
     cmocka_unit_test(less_is_refused),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);

@@ -53,7 +53,7 @@ static uint64_t echo(struct world *w, uint32_t calls, size_t len) {
 
 static size_t size_of(const struct peer *p) {
   assert_true(conn_awake(p->conn));
-  return ngtcp2_conn_get_path_max_tx_udp_payload_size(p->conn->ng);
+  return ngtcp2_conn_get_path_max_tx_udp_payload_size(conn_ng(p->conn));
 }
 
 static const struct rn_quic_stats *stats(const struct peer *p) { return rn_quic_stats(p->q); }
@@ -307,7 +307,7 @@ static bool believes(uint32_t most_bytes, uint8_t change_cid, uint32_t quote_byt
   uint8_t quote[64] = { 0x40 };
   begin_at(&w, 1500);
   assert_true(conn_awake(w.client.conn));
-  memcpy(quote + 1, ngtcp2_conn_get_dcid(w.client.conn->ng)->data, RN_CID_BYTES);
+  memcpy(quote + 1, ngtcp2_conn_get_dcid(conn_ng(w.client.conn))->data, RN_CID_BYTES);
   quote[RN_CID_BYTES] ^= change_cid;
   w.client_host->link.loss = lose;
   call(&w, body, asked = 1400);

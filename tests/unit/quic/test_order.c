@@ -106,7 +106,7 @@ static uint64_t most_in_flight(uint64_t delay_ns, bool mixed) {
     if (mixed)
       call(&w, params, 32);
     run_ms(&w, 1, NULL);
-    most = ngtcp2_max(most, w.client.conn->ng->cstat.bytes_in_flight);
+    most = ngtcp2_max(most, conn_ng(w.client.conn)->cstat.bytes_in_flight);
   }
   world_end(&w);
   return most;

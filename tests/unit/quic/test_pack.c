@@ -225,7 +225,7 @@ static void an_address_in_a_peers_number_is_noticed(void **state) {
   begin_idle(w, 0, 30000 * MS);
   run_ms(w, 400, NULL); /* until nothing is on its way */
   ngtcp2_cid was;
-  ngtcp2_conn *ng = w->server.conn->ng;
+  ngtcp2_conn *ng = conn_ng(w->server.conn);
   ngtcp2_cid *cid = (ngtcp2_cid *)(uintptr_t)ngtcp2_conn_get_dcid(ng);
   was = *cid;
   memcpy(cid->data + 8, &ng, sizeof(ng));

@@ -205,7 +205,7 @@ static void a_long_ack_that_leaves_no_room_for_calls_is_not_padded(void **state)
   run_ms(w, 1000, NULL);
   for (uint32_t i = 0; i < 70; i++)
     call(w, params, sizeof(params));
-  ngtcp2_conn *ng = w->client.conn->ng;
+  ngtcp2_conn *ng = conn_ng(w->client.conn);
   for (int64_t number = 1000; number < 31000; number += 1000) /* three bytes for each range */
     assert_int_equal(ngtcp2_acktr_add(&ng->pktns.acktr, number, 1, 0), 0);
   ngtcp2_conn_extend_max_offset(ng, 1u << 30); /* MAX_DATA: the packet needs an ACK itself */
@@ -223,7 +223,7 @@ static size_t burst_with_quantum(size_t quantum_bytes) {
   begin(&w);
   run_ms(&w, 1000, NULL);
   call(&w, params, sizeof(params));
-  ngtcp2_conn_stat *path = &w.client.conn->ng->cstat;
+  ngtcp2_conn_stat *path = &conn_ng(w.client.conn)->cstat;
   path->cwnd = 1u << 20;
   path->send_quantum = quantum_bytes;
   rn_quic_tx(w.client.q, net_now(w.net), &sink);

@@ -282,7 +282,7 @@ static void a_name_in_pieces_is_credited_once(void **state) {
     struct rn_quic_stream *s = begin_request(method, 0);
     run_ms(10);
     assert_int_equal(stats()->answered, i + 2);
-    assert_true(ngtcp2_conn_get_max_data_left(world->conn->ng) <= CONN_WINDOW);
+    assert_true(ngtcp2_conn_get_max_data_left(conn_ng(world->conn)) <= CONN_WINDOW);
     rn_quic_stream_write(s, NULL, 0, true);
     rn_quic_stream_stop(s, 0);
   }
@@ -304,7 +304,7 @@ static void a_request_that_begins_again_is_credited_once(void **state) {
   assert_int_equal(stats()->retries, 1);
   assert_int_equal(rn_quic_stream_write(s, bytes, sizeof(bytes), false), RN_OK);
   run_ms(50);
-  assert_true(ngtcp2_conn_get_max_stream_data_left(world->conn->ng, rn_quic_stream_id(s)) <=
+  assert_true(ngtcp2_conn_get_max_stream_data_left(conn_ng(world->conn), rn_quic_stream_id(s)) <=
               STREAM_WINDOW);
   rn_quic_close_all(world->client.base.q, net_now(world->net), 0);
   run_ms(50);
