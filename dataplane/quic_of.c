@@ -33,7 +33,7 @@ void rn_quic_of_config(const struct rn_config *cfg, struct rn_quic_limits *limit
     .idle_timeout_ns = q->max_idle_timeout_ns,
     .keep_alive_ns = q->keep_alive_interval_ns,
     .pack_after_ns = PACK_AFTER_NS,
-    .packs_if_short = cfg->lcores.idle == RN_CONFIG_IDLE_SPIN,
+    .packs_if_short = true,
     .stream_timeout_ns = q->stream_timeout_ns,
     .handshake_timeout_ns = q->handshake_timeout_ns,
     .sign_timeout_ns = q->signature_timeout_ns,
