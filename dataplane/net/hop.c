@@ -37,6 +37,15 @@ static bool may_ask(struct rn_hops *h, uint64_t now_ns, bool dialled) {
   return may;
 }
 
+/* The peer's entry, which may have to be taken from another peer. */
+static inline struct rn_hop_last *last_of(struct rn_hops *h, const struct rn_addr *peer) {
+  const uint8_t *end = peer->ip + (peer->family == 4 ? 2 : 14);
+  struct rn_hop_last *l = &h->last[(uint32_t)(end[0] << 8 | end[1]) % RN_HOP_LAST];
+  if (!rn_addr_same_ip(peer, &l->peer))
+    *l = (struct rn_hop_last){ .peer = *peer };
+  return l;
+}
+
 /* ---- neighbours ---- */
 
 /* local: the source of the datagram that needs the neighbour; NULL: there is none. */
@@ -129,16 +138,16 @@ void rn_hops_tidy(struct rn_hops *h, uint64_t now_ns) {
 
 __attribute__((noinline)) static int by_config(struct rn_hops *h, uint64_t now_ns,
                                                const struct rn_path *path, uint8_t mac[6]) {
-  if (rn_addr_same_ip(&path->remote, &h->tx.peer) && now_ns - h->tx.at_ns < LAST_NS) {
-    memcpy(mac, h->tx.mac, 6);
+  struct rn_hop_last *l = last_of(h, &path->remote);
+  if (now_ns < l->tx_end_ns) {
+    memcpy(mac, l->tx_mac, 6);
     return RN_OK;
   }
   const struct rn_config_gateways *r = rn_net_route(h->cfg.nif, &path->remote);
   const int err = r != NULL ? by_route(h, r, &path->remote, mac) : by_prefix(h, now_ns, path, mac);
   if (err == RN_OK) {
-    h->tx.peer = path->remote;
-    h->tx.at_ns = now_ns;
-    memcpy(h->tx.mac, mac, 6);
+    l->tx_end_ns = now_ns + LAST_NS;
+    memcpy(l->tx_mac, mac, 6);
   }
   return err;
 }
@@ -269,9 +278,6 @@ void rn_hops_outdate(struct rn_hops *h) { h->generation++; }
 
 __attribute__((noinline)) static void
 learn_sender(struct rn_hops *h, uint64_t now_ns, const struct rn_addr *peer, const uint8_t mac[6]) {
-  h->rx.peer = *peer;
-  h->rx.at_ns = now_ns;
-  memcpy(h->rx.mac, mac, 6);
   const struct rn_addr *hop = rn_net_next_hop(h->cfg.nif, peer);
   uint8_t known[6];
   if (hop == peer && h->cfg.kernel == NULL) {
@@ -288,9 +294,14 @@ learn_sender(struct rn_hops *h, uint64_t now_ns, const struct rn_addr *peer, con
 
 void rn_hops_heard(struct rn_hops *h, uint64_t now_ns, const struct rn_addr *peer,
                    const uint8_t mac[6]) {
-  if (!rn_addr_same_ip(peer, &h->rx.peer) || memcmp(mac, h->rx.mac, 6) != 0 ||
-      now_ns - h->rx.at_ns >= LAST_NS)
-    learn_sender(h, now_ns, peer, mac);
+  struct rn_hop_last *l = last_of(h, peer);
+  if (memcmp(mac, l->rx_mac, 6) != 0)
+    l->tx_end_ns = 0;
+  else if (now_ns < l->rx_end_ns)
+    return;
+  l->rx_end_ns = now_ns + LAST_NS;
+  memcpy(l->rx_mac, mac, 6);
+  learn_sender(h, now_ns, peer, mac);
 }
 
 bool rn_hops_sender(struct rn_hops *h, const struct rn_addr *peer, uint8_t mac[6]) {

@@ -21,6 +21,7 @@
 #define RN_HOP_QUESTIONS_PER_S 2000u
 #define RN_HOP_QUESTIONS_BURST 64u
 
+#define RN_HOP_LAST                1024U
 #define RN_HOP_PATHS_PER_NEIGHBOUR 8u /* capacity of the cache of routes */
 
 struct rn_hop_kernel {
@@ -55,12 +56,12 @@ struct rn_hops {
       *last_route; /* of the last lookup, or NULL; it may have a new path by now */
   uint64_t generation;
   struct rn_bucket questions[2]; /* by rn_route_entry.dialled */
-  /* The last lookups: most frames of a burst belong to one peer. */
+  /* The last lookups for each peer, by the end of its address. They are good for a moment. */
   struct rn_hop_last {
     struct rn_addr peer;
-    uint8_t mac[6];
-    uint64_t at_ns;
-  } rx, tx;
+    uint8_t rx_mac[6], tx_mac[6];
+    uint64_t rx_end_ns, tx_end_ns;
+  } last[RN_HOP_LAST];
 };
 
 /* Bytes needed for the tables, 64-byte aligned; 0 if neighbours is out of range. */
