@@ -1,7 +1,7 @@
 /* dataplane/serve/apps_call.c: handlers of the methods that applications serve, and the life of a
  * call. */
 #include "dataplane/serve/apps_priv.h"
-#include "rpc/clear.h"
+#include "util/clear.h"
 #include "util/err.h"
 #include "wire/rpc.h"
 

@@ -107,8 +107,8 @@ static void free_if_unused(struct app_method *m) {
 }
 
 void apps_method_release(struct app_method *m) {
-  m->calls--;
-  free_if_unused(m);
+  if (--m->calls == 0)
+    free_if_unused(m);
 }
 
 /* Calls that wait for the method get an error, a few at a time. */

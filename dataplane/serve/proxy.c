@@ -99,6 +99,7 @@ static struct slot *slot_take(struct rn_proxy *f, uint32_t *worker) {
   struct slot *s = rn_slab_take(f->slots);
   RN_ASSERT(s != NULL); /* there are more than two for each call */
   *worker = rn_slab_idx(f->slots, s);
+  rn_slab_prefetch(f->slots, sizeof(*s));
   return s;
 }
 
@@ -206,6 +207,10 @@ static int on_pick_leaver(void *ctx, const struct rn_forward_question *q, uint32
 static uint64_t on_key(void *ctx, uint32_t worker) {
   const struct slot *s = rn_slab_at(((struct rn_proxy *)ctx)->slots, worker);
   return s->ticket.key;
+}
+
+static void on_prefetch(void *ctx, uint32_t worker) {
+  rn_preload(rn_slab_at(((struct rn_proxy *)ctx)->slots, worker), sizeof(struct slot));
 }
 
 static void on_waited(void *ctx, uint64_t ns) {
@@ -374,6 +379,7 @@ static const struct rn_forward_ops ops = { .route = on_route,
                                            .is_offered = on_is_offered,
                                            .has_worker = on_has_worker,
                                            .key_of = on_key,
+                                           .prefetch = on_prefetch,
                                            .waited = on_waited,
                                            .starved = on_starved,
                                            .ended = on_ended,

@@ -226,6 +226,8 @@ int rn_quic_configure(struct rn_quic *q, const struct rn_quic_config *cfg) {
   return RN_OK;
 }
 
+bool rn_quic_has_fast_paths(const struct rn_quic *q) { return !q->cfg.no_fast_paths; }
+
 void rn_quic_fini(struct rn_quic *q) {
   if (q == NULL)
     return;

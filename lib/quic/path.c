@@ -73,6 +73,8 @@ void path_follow(struct rn_quic_conn *c) {
 
 void rn_quic_conn_path(const struct rn_quic_conn *c, struct rn_path *out) { *out = c->path; }
 
+const struct rn_addr *rn_quic_conn_remote(const struct rn_quic_conn *c) { return &c->path.remote; }
+
 int rn_quic_conn_migrate(struct rn_quic_conn *c, uint64_t now_ns, const struct rn_addr *local) {
   if (c->state != CONN_READY || c->server || !conn_awake(c))
     return RN_ERR_STATE;

@@ -264,6 +264,7 @@ int rn_quic_init(void *mem, const struct rn_quic_params *p, struct rn_quic **out
 /* New values apply to connections made after the call, and enforces_expiry and no_fast_paths to
  * all. RN_OK, or RN_ERR_INVAL with nothing changed. */
 int rn_quic_configure(struct rn_quic *q, const struct rn_quic_config *cfg);
+bool rn_quic_has_fast_paths(const struct rn_quic *q);
 
 /* Sets the wall clock. Tokens carry its time, because other nodes read them, and so do we after a
  * restart. Until the first call, now_ns is used in its place. Call this again now and then: the
@@ -450,6 +451,7 @@ uint32_t rn_quic_conn_stream_count(const struct rn_quic_conn *c); /* open, by ei
  * address changes. */
 bool rn_quic_conn_is_confirmed(const struct rn_quic_conn *c);
 void rn_quic_conn_path(const struct rn_quic_conn *c, struct rn_path *out);
+const struct rn_addr *rn_quic_conn_remote(const struct rn_quic_conn *c);
 uint64_t
 rn_quic_conn_rtt_ns(const struct rn_quic_conn *c); /* smoothed; 0 before the first sample */
 /* When c last read a datagram; before the first one, when c was made. */

@@ -148,8 +148,9 @@ struct rn_quic_conn {
   struct rn_list streams;                        /* all */
   const struct rn_quic_stream_events *stream_ev; /* of streams that will be opened */
   void *stream_owner;
-  uint32_t brief_count;      /* streams that only brief.c knows */
-  uint32_t streams_withheld; /* closed streams of the peer, not yet given back as credit */
+  struct rn_quic_stream *brief_own; /* one of those below, so that a lone call needs no table */
+  uint32_t brief_count;             /* streams that only brief.c knows */
+  uint32_t streams_withheld;        /* closed streams of the peer, not yet given back as credit */
   uint64_t read_bytes; /* acknowledged bytes of the segments that count against this connection */
   uint64_t keep_alive_ns; /* 0: none */
   void *user;
@@ -158,12 +159,12 @@ struct rn_quic_conn {
   struct rn_list stopping;   /* the same, if the peer is to be stopped soon */
   struct rn_list stopped;    /* the same, after STOP_SENDING */
   uint64_t look_ns;          /* overdue.c: when to look at all streams next; 0: there are none */
-  /* Only conn_ng reads this. NULL while fast or packed, and in CLOSING, DRAINING, FREE. */
-  ngtcp2_conn *ng_held;
 
   struct heavy_queue heavy;
   struct rn_tls_conn tls;
 
+  /* Only conn_ng reads this. NULL while fast or packed, and in CLOSING, DRAINING, FREE. */
+  ngtcp2_conn *ng_held;
   struct packed *packed;  /* pack.c: READY, but nothing happens; NULL: it is not packed */
   uint64_t woke_bytes;    /* pack.c: 1 + its bytes of streams when it was last unpacked */
   uint64_t pack_at_ns;    /* after packing failed: the time of the next try */

@@ -17,6 +17,7 @@
 #include "quic/quic_priv.h"
 #include "quic/seg.h"
 #include "quic/window.h"
+#include "util/clear.h"
 
 #include <assert.h>
 #include <string.h>
@@ -38,7 +39,7 @@ struct rn_quic_stream *stream_new(struct rn_quic_conn *c, int64_t id, bool local
     return NULL;
   rn_slab_prefetch(c->q->streams, sizeof(*s));
   rn_share_add(share, c->slot, 1);
-  memset(s, 0, offsetof(struct rn_quic_stream, ready_node));
+  rn_clear(s, offsetof(struct rn_quic_stream, ready_node));
   if (local)
     s->local = true;
   else
@@ -267,9 +268,8 @@ static int no_segs(struct rn_quic_stream *s, size_t len) {
   return RN_ERR_AGAIN;
 }
 
-int rn_quic_stream_message(struct rn_quic_stream *s, size_t len, uint8_t **out) {
-  if (s->queued_end != 0 || len == 0 || len > SMALL_ROOM)
-    return RN_ERR_TOOBIG;
+static __attribute__((noinline)) int queue_message(struct rn_quic_stream *s, size_t len,
+                                                   uint8_t **out) {
   int err = writable(s, len, true);
   if (err != RN_OK)
     return err;
@@ -281,6 +281,16 @@ int rn_quic_stream_message(struct rn_quic_stream *s, size_t len, uint8_t **out) 
   stream_append(s, g);
   queued(s, len, true);
   *out = bytes_of(g);
+  return RN_OK;
+}
+
+int rn_quic_stream_message(struct rn_quic_stream *s, size_t len, uint8_t **out) {
+  if (s->queued_end != 0 || len == 0 || len > SMALL_ROOM)
+    return RN_ERR_TOOBIG;
+  uint8_t *at = s->conn->fast != NULL ? brief_message(s, (uint32_t)len) : NULL;
+  if (at == NULL)
+    return queue_message(s, len, out);
+  *out = at;
   return RN_OK;
 }
 
@@ -304,13 +314,15 @@ int rn_quic_stream_writev(struct rn_quic_stream *s, const struct rn_quic_part *p
   size_t len = 0;
   for (size_t i = 0; i < count; i++)
     len += parts[i].len;
-  struct reader r = { .parts = parts, .count = count };
   uint8_t *message = NULL;
   int err = fin ? rn_quic_stream_message(s, len, &message) : RN_ERR_TOOBIG;
-  if (err == RN_OK)
-    read_bytes(&r, message, len);
+  for (size_t i = 0; err == RN_OK && i < count; i++) {
+    if (parts[i].len > 0)
+      message = mempcpy(message, parts[i].data, parts[i].len);
+  }
   if (err != RN_ERR_TOOBIG)
     return err;
+  struct reader r = { .parts = parts, .count = count };
   err = writable(s, len, fin);
   if (err != RN_OK)
     return err;

@@ -46,10 +46,8 @@ static void fill_caller(const struct rn_quic_stream *s, struct rn_context *x) {
     return;
   const struct rn_quic_conn *conn = rn_quic_stream_conn(s);
   const struct rn_identity *peer = rn_quic_conn_peer(conn);
-  struct rn_path path;
-  rn_quic_conn_path(conn, &path);
   x->has |= RN_HAS(CALLER_ADDR);
-  x->caller_addr = path.remote;
+  x->caller_addr = *rn_quic_conn_remote(conn);
   if (peer != NULL) {
     x->has |= RN_HAS(CALLER_NAMES);
     x->caller_names = peer->names;
@@ -175,12 +173,10 @@ void rn_call_context(const struct rn_call *c, struct rn_context *out) {
 
 bool rn_call_only_caller(const struct rn_call *c, struct rn_addr *out) {
   const struct rn_quic_conn *conn = rn_quic_stream_conn(c->s);
-  struct rn_path path;
   if ((call_has_context(c) && (c->context.has & ~NOT_FOR_HANDLERS) != 0) ||
       rn_quic_conn_peer(conn) != NULL)
     return false;
-  rn_quic_conn_path(conn, &path);
-  *out = path.remote;
+  *out = *rn_quic_conn_remote(conn);
   return true;
 }
 

@@ -2,8 +2,8 @@
  * request is complete when its bytes are, not when FIN comes: a client holds its FIN back until it
  * has the answer. */
 #include "rpc/classify.h"
-#include "rpc/clear.h"
 #include "rpc/server_priv.h"
+#include "util/clear.h"
 #include "util/err.h"
 #include "wire/rpc.h"
 #include "wire/swim.h"

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "util/clear.h"
 #include "util/err.h"
 #include "wire/rpc.h"
 
@@ -244,15 +245,16 @@ static inline bool is_head(const uint8_t *p, uint8_t type, uint8_t len) {
 
 /* Reads valid fields as librpcnet writes them: the trace, the time left, and metadata with short
  * keys. Returns where the first other field begins. The general loop takes three times as many
- * instructions. */
-static inline const uint8_t *usual_get(const uint8_t *p, const uint8_t *end, struct rn_context *x,
-                                       uint32_t *has) {
+ * instructions. spare: bytes behind `end` that may be read. */
+static inline const uint8_t *usual_get(const uint8_t *p, const uint8_t *end, size_t spare,
+                                       struct rn_context *x, uint32_t *has) {
   if (end - p >= 2 + TRACE_BYTES && is_head(p, RN_FIELD_TRACE, TRACE_BYTES)) {
     memcpy(&x->trace, p + 2, TRACE_BYTES);
     *has |= RN_HAS(TRACE);
     p += 2 + TRACE_BYTES;
   }
-  if (end - p >= 2 + 8 && p[0] == RN_FIELD_TIME_LEFT && p[1] <= 6) { /* so it is below NS_MAX */
+  if ((size_t)(end - p) + spare >= 2 + 8 && p[0] == RN_FIELD_TIME_LEFT && end - p >= 2 + p[1] &&
+      p[1] <= 6) { /* so it is below NS_MAX */
     x->time_left_ns = (rn_wire_u64(p + 2) & ((UINT64_C(1) << 8 * p[1]) - 1)) * NS_PER_US;
     *has |= RN_HAS(TIME_LEFT);
     p += 2 + p[1];
@@ -267,16 +269,19 @@ static inline const uint8_t *usual_get(const uint8_t *p, const uint8_t *end, str
     x->caller_key = rn_wire_u32(p + 2);
     *has |= RN_HAS(CALLER_KEY) | RN_HAS(NO_QUEUE);
     p += 6 + 2;
-    if (is_head(p, RN_FIELD_ATTEMPTS, 1)) {
-      x->attempts = p[2];
-      *has |= RN_HAS(ATTEMPTS);
-      p += 2 + 1;
-    }
-    if (end - p >= 2 + 6 && is_head(p, RN_FIELD_CALLER_ADDR, 6)) {
-      (void)addr_get(&(struct field){ .value = p + 2, .len = 6 }, &x->caller_addr);
-      *has |= RN_HAS(CALLER_ADDR);
-      p += 2 + 6;
-    }
+  }
+  if (end - p >= 2 + 1 && is_head(p, RN_FIELD_ATTEMPTS, 1)) {
+    x->attempts = p[2];
+    *has |= RN_HAS(ATTEMPTS);
+    p += 2 + 1;
+  } else if (end - p >= 2 && is_head(p, RN_FIELD_ATTEMPTS, 0)) {
+    *has |= RN_HAS(ATTEMPTS);
+    p += 2;
+  }
+  if (end - p >= 2 + 6 && is_head(p, RN_FIELD_CALLER_ADDR, 6)) {
+    (void)addr_get(&(struct field){ .value = p + 2, .len = 6 }, &x->caller_addr);
+    *has |= RN_HAS(CALLER_ADDR);
+    p += 2 + 6;
   }
   while (end - p >= 4 + 16 && p[0] == RN_FIELD_METADATA && p[1] < 2 * NUMBER_LONG) {
     const uint8_t *value = p + (p[1] < NUMBER_LONG ? 2 : 3);
@@ -290,25 +295,31 @@ static inline const uint8_t *usual_get(const uint8_t *p, const uint8_t *end, str
   return p;
 }
 
+static __attribute__((noinline)) int rest_get(const uint8_t *p, const uint8_t *end,
+                                              struct rn_context *x) {
+  struct field f;
+  while (p != end) {
+    p = field_get(p, end, &f);
+    if (p == NULL || !note(&x->has, bit_of(f.type, CONTEXT_FIELDS)) || !context_field(x, &f)) {
+      *x = (struct rn_context){ 0 };
+      return RN_ERR_PROTO;
+    }
+  }
+  if ((x->has & (RN_HAS(TRACE) | RN_HAS(TRACE_STATE))) != 0)
+    drop_invalid_trace(x);
+  return RN_OK;
+}
+
 int rn_context_get(const uint8_t *buf, size_t len, struct rn_context *out, size_t *bytes) {
-  *out = (struct rn_context){ 0 };
+  rn_clear(out, sizeof(*out));
   const int err = block_get(buf, len, &out->fields, bytes);
   if (err != RN_OK)
     return err;
   uint32_t has = 0;
-  struct field f;
-  const uint8_t *end = out->fields.data + out->fields.len;
-  for (const uint8_t *p = usual_get(out->fields.data, end, out, &has); p != end;) {
-    p = field_get(p, end, &f);
-    if (p == NULL || !note(&has, bit_of(f.type, CONTEXT_FIELDS)) || !context_field(out, &f)) {
-      *out = (struct rn_context){ 0 };
-      return RN_ERR_PROTO;
-    }
-  }
+  const uint8_t *end = buf + *bytes;
+  const uint8_t *p = usual_get(out->fields.data, end, len - *bytes, out, &has);
   out->has = has;
-  if ((has & (RN_HAS(TRACE) | RN_HAS(TRACE_STATE))) != 0)
-    drop_invalid_trace(out);
-  return RN_OK;
+  return p == end && (has & RN_HAS(TRACE)) == 0 ? RN_OK : rest_get(p, end, out);
 }
 
 static bool status_field(struct rn_status *x, const struct field *f) {
@@ -493,6 +504,12 @@ size_t rn_context_put(const struct rn_context *x, uint8_t *out, size_t cap) {
     integer_put(&w, RN_FIELD_TICKET, x->ticket);
   pass_on(&w, &x->fields, x->has, CONTEXT_FIELDS);
   return block_end(&w, out);
+}
+
+size_t rn_context_caller(const struct rn_addr *a, uint8_t out[RN_CONTEXT_CALLER_BYTES]) {
+  struct writer w = { out, out + RN_CONTEXT_CALLER_BYTES };
+  addr_put(&w, a);
+  return (size_t)(w.at - out);
 }
 
 size_t rn_context_head(uint64_t time_left_ns, size_t more, uint8_t out[RN_CONTEXT_HEAD_BYTES]) {

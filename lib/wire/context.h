@@ -177,6 +177,11 @@ void rn_context_move(struct rn_context *x, const uint8_t *copy);
 size_t rn_context_put(const struct rn_context *x, uint8_t *out, size_t cap);
 size_t rn_status_put(const struct rn_status *x, uint8_t *out, size_t cap);
 
+#define RN_CONTEXT_CALLER_BYTES 20U
+
+/* Writes the field CALLER_ADDR alone, and returns its bytes. */
+size_t rn_context_caller(const struct rn_addr *a, uint8_t out[RN_CONTEXT_CALLER_BYTES]);
+
 #define RN_CONTEXT_HEAD_BYTES 12u
 
 /* Begins a context whose other fields, `more` bytes of them, are written already and follow it: the

@@ -242,7 +242,11 @@ bool rn_quic_conn_has_blocks(const struct rn_quic_conn *c) { return c->blocks; }
 bool rn_quic_conn_has_marks(const struct rn_quic_conn *c) { return c->blocks; }
 bool rn_quic_stream_has_blocks(const struct rn_quic_stream *s) { return s->conn->blocks; }
 
-void rn_quic_conn_path(const struct rn_quic_conn *c, struct rn_path *out) {
+const struct rn_addr *rn_quic_conn_remote(const struct rn_quic_conn *c) {
+  static const struct rn_addr remote = { .family = 4, .ip = { 192, 0, 2, 1 }, .port = 1 };
   (void)c;
-  *out = (struct rn_path){ .remote = { .family = 4, .ip = { 192, 0, 2, 1 }, .port = 1 } };
+  return &remote;
+}
+void rn_quic_conn_path(const struct rn_quic_conn *c, struct rn_path *out) {
+  *out = (struct rn_path){ .remote = *rn_quic_conn_remote(c) };
 }

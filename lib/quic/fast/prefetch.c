@@ -8,7 +8,7 @@ void prefetch_answers(const struct rn_quic_conn *c, const struct frame *frames, 
   struct rn_quic_stream *streams[RN_QUIC_PREFETCH_MAX];
   size_t found = 0, kept = 0;
   for (size_t i = 0; i < count && found < RN_QUIC_PREFETCH_MAX; i++) {
-    struct rn_quic_stream *s = *brief_cell(c, frames[i].id); /* rarely another stream */
+    struct rn_quic_stream *s = *brief_cell(c, frames[i].id); /* mostly the frame's stream */
     if (s == NULL)
       continue;
     rn_preload(s, sizeof(*s));

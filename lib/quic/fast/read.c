@@ -60,7 +60,7 @@ static inline size_t unprotect(struct fast *f, const struct rn_dgram *d, uint8_t
 
 /* Whether the numbers [smallest, largest] have one that ngtcp2 has skipped or declared lost. */
 static bool covers_lost(const struct rn_quic_conn *c, uint64_t smallest, uint64_t largest) {
-  for (size_t i = 0; i < c->fast->lost_count; i++) {
+  for (size_t i = 0; smallest < c->fast->lost_end && i < c->fast->lost_count; i++) {
     const uint64_t number = (uint64_t)fast_rest_of(c)->lost[i];
     if (number >= smallest && number <= largest)
       return true;
@@ -181,8 +181,7 @@ static inline bool is_usual_ack(struct rn_quic_conn *c, const struct packet *p) 
   const struct fast *f = c->fast;
   const struct ack *a = &p->ack;
   const uint64_t now_ns = clock_ns(c->q);
-  bool is_usual = a->largest < (uint64_t)f->number &&
-                  (f->lost_count == 0 || !covers_lost(c, a->smallest, a->largest));
+  bool is_usual = a->largest < (uint64_t)f->number && !covers_lost(c, a->smallest, a->largest);
   uint64_t newly = 0;
   for (const struct rn_list *n = c->flights.next; n != &c->flights && is_usual; n = n->next) {
     const struct seg *g = fast_flight(n);

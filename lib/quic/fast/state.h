@@ -62,6 +62,7 @@ struct fast {
   uint64_t peer_ect0;   /* of its last ACK */
   uint64_t ect0_offset; /* plus `number`: the packets that we have sent with that mark */
   uint64_t tx_bytes;
+  uint64_t lost_end;        /* above all numbers of fast_rest.lost */
   uint64_t idle_timeout_ns; /* 0: none */
   struct rn_ciphers ciphers;
   uint32_t window, in_flight; /* bytes */

@@ -22,20 +22,22 @@
 /* ---- streams by ID ---- */
 
 static void join(struct rn_quic_stream *s) {
-  struct rn_quic_stream **cell = brief_cell(s->conn, s->id);
+  struct rn_quic_conn *c = s->conn;
+  struct rn_quic_stream **cell = c->brief_own == NULL ? &c->brief_own : brief_cell(c, s->id);
   s->brief_next = *cell;
   *cell = s;
   s->brief = true;
-  s->conn->brief_count++;
+  c->brief_count++;
 }
 
 void brief_leave(struct rn_quic_stream *s) {
-  struct rn_quic_stream **link = brief_cell(s->conn, s->id);
+  struct rn_quic_conn *c = s->conn;
+  struct rn_quic_stream **link = c->brief_own == s ? &c->brief_own : brief_cell(c, s->id);
   while (*link != s)
     link = &(*link)->brief_next;
   *link = s->brief_next;
   s->brief = false;
-  s->conn->brief_count--;
+  c->brief_count--;
 }
 
 static uint32_t cells_for(uint32_t streams) { return (uint32_t)rn_double_to(1, streams); }
@@ -186,7 +188,7 @@ static inline void prefetch_next(const struct rn_quic_conn *c, int64_t id) {
 inline void brief_deliver(struct rn_quic_stream *s, const struct frame *f) {
   if (f->len == 0 && !f->fin) /* s2n-quic announces its newest stream in this way */
     return;
-  if (s->local || f->offset > 0)
+  if ((s->local || f->offset > 0) && s->conn->brief_count > 1)
     prefetch_next(s->conn, f->id);
   s->rx_bytes += (uint32_t)f->len;
   stream_data(s, f->data, f->len, f->fin);
@@ -309,7 +311,7 @@ static bool is_one_frame(const struct rn_quic_stream *s) {
 }
 
 /* Uses up the peer's credit for a whole message of s. False: there is too little. */
-static bool take_credit(const struct rn_quic_stream *s, uint64_t bytes) {
+static inline bool take_credit(const struct rn_quic_stream *s, uint64_t bytes) {
   struct fast *f = s->conn->fast;
   if (f != NULL) {
     const bool fits = bytes <= f->tx.max - f->tx.used && bytes <= f->peer_window;
@@ -327,9 +329,9 @@ static bool take_credit(const struct rn_quic_stream *s, uint64_t bytes) {
 }
 
 /* Writes the frame's head in front of the first segment's data, where there is room for it. */
-static void write_head(struct seg *g, int64_t id, uint32_t bytes) {
+static inline void write_head(struct seg *g, int64_t id, uint32_t bytes) {
   uint8_t *const end = (uint8_t *)(uintptr_t)g->base;
-  uint8_t *at = end - 1 - ngtcp2_put_uvarintlen((uint64_t)id) - ngtcp2_put_uvarintlen(bytes);
+  uint8_t *at = end - 1 - varint_bytes((uint64_t)id) - varint_bytes(bytes);
   const uint32_t head = (uint32_t)(end - at);
   g->base = at;
   g->len += head;
@@ -338,27 +340,62 @@ static void write_head(struct seg *g, int64_t id, uint32_t bytes) {
   put_varint(put_varint(at + 1, (uint64_t)id), bytes);
 }
 
-bool brief_finish(struct rn_quic_stream *s) {
-  if (!is_one_frame(s) || !take_credit(s, s->queued_end))
-    return false;
+/* The segments from first to last are all that s sends, and count against its connection. */
+static inline void queue_frame(struct rn_quic_stream *s, struct seg *first, struct seg *last) {
   struct rn_quic_conn *c = s->conn;
-  if (s->payer != c->slot)
-    rn_quic_stream_paid_by(s, c);
-  for (struct seg *g = s->head; g != NULL; g = g->next)
-    g->end = 0;
-  write_head(s->head, s->id, (uint32_t)s->queued_end);
+  write_head(first, s->id, (uint32_t)s->queued_end);
   if (c->frames_end != NULL)
-    c->frames_end->next = s->head;
+    c->frames_end->next = first;
   else
-    c->frames = s->head;
-  c->frames_end = s->tail;
-  stream_sent_whole(s);
+    c->frames = first;
+  c->frames_end = last;
   if (s->rx_done)
     rn_list_push_back(&c->complete, &s->wait_node);
   if (c->server)
     heavy_note_small_call(&c->q->heavy, c, clock_ns(c->q));
   conn_mark_dirty(c);
+}
+
+bool brief_finish(struct rn_quic_stream *s) {
+  if (!is_one_frame(s) || !take_credit(s, s->queued_end))
+    return false;
+  struct seg *first = s->head, *last = s->tail;
+  if (s->payer != s->conn->slot)
+    rn_quic_stream_paid_by(s, s->conn);
+  for (struct seg *g = first; g != NULL; g = g->next)
+    g->end = 0;
+  stream_sent_whole(s);
+  queue_frame(s, first, last);
   return true;
+}
+
+/* Whether s has never written, waited or ended, and no other stream is ahead of it. */
+static inline bool is_untouched(const struct rn_quic_stream *s) {
+  return s->brief && !s->write_closed && !s->fin_queued && !s->breaks_off && s->head == NULL &&
+         rn_list_empty(&s->wait_node) && rn_list_empty(&s->conn->ready);
+}
+
+uint8_t *brief_message(struct rn_quic_stream *s, uint32_t bytes) {
+  struct rn_quic_conn *c = s->conn;
+  struct rn_quic *q = c->q;
+  struct fast *f = c->fast;
+  if (!is_untouched(s) || bytes > f->tx.max - f->tx.used || bytes > f->peer_window ||
+      q->seg_share->used >= q->seg_share->free || !may_take_over(s))
+    return NULL;
+  struct seg *g = take_of(q->segs, q->seg_share, c->slot);
+  if (g == NULL)
+    return NULL;
+  seg_init(g, SMALL_ROOM)->len = bytes;
+  g->end = 0;
+  f->tx.used += bytes;
+  q->stats.stream_tx_bytes += bytes;
+  s->payer = (uint16_t)c->slot;
+  s->queued_end = s->acked = bytes;
+  s->fin_queued = s->fin_sent = true;
+  if (!s->rx_done && !s->local)
+    overdue_answered(s);
+  queue_frame(s, g, g);
+  return g->bytes + BRIEF_HEAD_BYTES;
 }
 
 void brief_close_complete(struct rn_quic_conn *c) {

@@ -39,7 +39,7 @@ size_t brief_footprint(uint32_t streams);
 /* mem: zeroed. */
 void brief_init(struct rn_quic *q, void *mem, uint32_t streams);
 
-/* The head of the chain in which the brief stream with this ID is, if there is one. */
+/* The head of the chain in which the brief stream with this ID is, unless it is c->brief_own. */
 static inline struct rn_quic_stream **brief_cell(const struct rn_quic_conn *c, int64_t id) {
   /* Calls of one connection are neighbours, and share cache lines. */
   const uint32_t at = c->slot * 0x9e3779b1u + (uint32_t)((uint64_t)id >> 2);
@@ -47,9 +47,12 @@ static inline struct rn_quic_stream **brief_cell(const struct rn_quic_conn *c, i
 }
 
 static inline struct rn_quic_stream *brief_find(const struct rn_quic_conn *c, int64_t id) {
-  if (c->brief_count == 0)
+  struct rn_quic_stream *s = c->brief_own;
+  if (s != NULL && s->id == id)
+    return s;
+  if (c->brief_count == (s != NULL))
     return NULL;
-  struct rn_quic_stream *s = *brief_cell(c, id);
+  s = *brief_cell(c, id);
   while (s != NULL && (s->id != id || s->conn != c))
     s = s->brief_next;
   return s;
@@ -95,6 +98,9 @@ static inline void brief_datagram_read(struct rn_quic_conn *c, size_t bytes) {
 /* If s is brief and has a whole message with FIN queued, makes it a frame in c->frames. False: s
  * has to wait, or ngtcp2 has to send its bytes. */
 bool brief_finish(struct rn_quic_stream *s);
+/* The same in one step, for the first bytes of s on a fast connection. They fit a small segment.
+ * Returns where to write them; NULL: nothing has happened. */
+uint8_t *brief_message(struct rn_quic_stream *s, uint32_t bytes);
 /* Closes the streams that wait only for their answer to be sent next. */
 void brief_close_complete(struct rn_quic_conn *c);
 /* Writes as many of c->frames as fit. Returns what ngtcp2_conn_writev_stream would. begun: the

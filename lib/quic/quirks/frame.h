@@ -1,8 +1,10 @@
 /* lib/quic/quirks/frame.h: reads STREAM frames, in a fraction of the time of ngtcp2's decoder. */
 #pragma once
+#include <endian.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "ngtcp2_conv.h"
 
@@ -33,6 +35,11 @@ static inline __attribute__((always_inline)) bool read_varint(const uint8_t **at
   } else if (from[0] < 0x80 && end - from >= 2) {
     *out = (uint64_t)(from[0] & 0x3f) << 8 | from[1];
     *at = from + 2;
+  } else if (from[0] < 0xc0 && end - from >= 4) {
+    uint32_t word;
+    memcpy(&word, from, sizeof(word));
+    *out = be32toh(word) & 0x3fffffffU;
+    *at = from + 4;
   } else if ((size_t)(end - from) >= ngtcp2_get_uvarintlen(from)) {
     *at = ngtcp2_get_uvarint(out, from);
   }
@@ -45,11 +52,22 @@ static inline __attribute__((always_inline)) uint8_t *put_varint(uint8_t *at, ui
     *at = (uint8_t)value;
     return at + 1;
   }
-  if (value >= 0x4000)
+  if (value < 0x4000) {
+    at[0] = (uint8_t)(0x40 | value >> 8);
+    at[1] = (uint8_t)value;
+    return at + 2;
+  }
+  if (value >= 0x40000000)
     return ngtcp2_put_uvarint(at, value);
-  at[0] = (uint8_t)(0x40 | value >> 8);
-  at[1] = (uint8_t)value;
-  return at + 2;
+  const uint32_t word = htobe32((uint32_t)value | 0x80000000U);
+  memcpy(at, &word, sizeof(word));
+  return at + 4;
+}
+
+static inline size_t varint_bytes(uint64_t value) {
+  if (value < 0x4000)
+    return value < 0x40 ? 1 : 2;
+  return value < 0x40000000 ? 4 : 8;
 }
 
 /* Reads the frame that from[0..len) begins with; len > 0. Any bytes are safe. False: it is no

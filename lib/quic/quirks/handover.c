@@ -229,6 +229,7 @@ static void take_flights(ngtcp2_conn *ng, struct fast *f, struct fast_rest *rest
     ngtcp2_rtb_entry *e = ngtcp2_ksl_it_get(&it);
     if (is_lost(e)) {
       rest->lost[f->lost_count++] = e->hd.pkt_num;
+      f->lost_end = ngtcp2_max(f->lost_end, (uint64_t)e->hd.pkt_num + 1);
       ngtcp2_ksl_it_next(&it);
       continue;
     }

@@ -150,6 +150,8 @@ struct rn_forward_ops {
   bool (*has_worker)(void *ctx, const struct rn_forward_question *q, const struct rn_addr *except);
   /* The key that `pick` gives to rn_dispatch_may for this worker, before `ended`. */
   uint64_t (*key_of)(void *ctx, uint32_t worker);
+  /* The worker's answer is about to be read. May be NULL. */
+  void (*prefetch)(void *ctx, uint32_t worker);
   /* A call has got a place after this time. May be NULL. */
   void (*waited)(void *ctx, uint64_t ns);
   /* A pinned call has waited in vain since then, for the worker just picked. Takes the place of

@@ -6,8 +6,7 @@
 
 #include <string.h>
 
-#define RESULT_TAG_AT 8u /* after the call's id: the tag of the Option that has the result */
-#define LENGTH_BYTES  4u /* before each item */
+#define LENGTH_BYTES 4u /* before each item */
 
 static const char failed_item[] = RN_WIRE_FAILED_TEXT;
 

@@ -98,11 +98,7 @@ int buf_append(struct fwd_call *k, struct fwd_buf *b, struct fwd_chunk *small, c
                size_t len) {
   if (small == NULL || b->head != NULL || len - 1 >= small->cap)
     return append_chunks(k, b, small, data, len, false);
-  small->next = NULL; /* most requests and contexts fit */
-  small->at = b->end;
-  small->len = (uint32_t)len;
-  b->head = b->tail = small;
-  b->end += len;
+  buf_fill_small(b, small, len); /* most requests and contexts fit */
   memcpy(small->bytes, data, len);
   return RN_OK;
 }
@@ -133,6 +129,10 @@ void buf_trim(struct fwd_call *k, struct fwd_buf *b, const struct fwd_chunk *sma
   if (upto <= b->base)
     return;
   b->base = upto;
+  if (b->tail == small && b->head == small && upto == b->end) {
+    b->head = b->tail = NULL;
+    return;
+  }
   while (b->head != NULL && b->head->at + b->head->len <= upto) {
     struct fwd_chunk *c = b->head;
     b->head = c->next;

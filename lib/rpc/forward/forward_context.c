@@ -24,16 +24,26 @@ struct short_fields {
   uint8_t bytes[SHORT_BYTES];
 };
 
-int context_keep(struct fwd_call *k, const struct rn_context *x) {
+static __attribute__((noinline)) int keep_fields(struct fwd_call *k, const struct rn_context *x,
+                                                 uint32_t has) {
   uint8_t block[RN_BLOCK_BYTES_MAX];
   struct rn_context ours = *x;
-  ours.has &= ~(RN_HAS_ONE_HOP | RN_HAS(ATTEMPTS) | RN_HAS(CALLER_KEY));
-  ours.has |= k->route->wants_load ? RN_HAS(WANTS_LOAD) : 0;
+  ours.has = has;
   const size_t bytes = rn_context_put(&ours, block, sizeof(block));
   const struct rn_fields fields = rn_block_fields(block, bytes);
   if (bytes == 0 || fields.len > FIELDS_MAX)
     return RN_ERR_TOOBIG;
   return buf_append(k, &k->context, &k->small_context, fields.data, fields.len);
+}
+
+int context_keep(struct fwd_call *k, const struct rn_context *x) {
+  const uint32_t has = (x->has & ~(RN_HAS_ONE_HOP | RN_HAS(ATTEMPTS) | RN_HAS(CALLER_KEY))) |
+                       (k->route->wants_load ? RN_HAS(WANTS_LOAD) : 0);
+  if (has != RN_HAS(CALLER_ADDR) || !rn_quic_has_fast_paths(k->f->quic))
+    return keep_fields(k, x, has);
+  buf_fill_small(&k->context, &k->small_context,
+                 rn_context_caller(&x->caller_addr, k->context_bytes));
+  return RN_OK;
 }
 
 void context_drop(struct fwd_call *k) {

@@ -29,6 +29,8 @@ void fwd_prefetch(struct rn_quic_stream *const *streams, size_t count) {
     __builtin_prefetch(k->node.next);
     __builtin_prefetch(k->timer.node.prev);
     __builtin_prefetch(k->timer.node.next);
+    if (k->f->ops->prefetch != NULL)
+      k->f->ops->prefetch(k->f->ctx, tries[i]->worker);
     if (k->client != NULL)
       clients[client_count++] = k->client;
   }

@@ -31,6 +31,7 @@
 #define CONTEXT_BYTES 192u  /* of a context, the same */
 #define HEAD_BYTES    1152u /* of a request: enough for any name, and for a hash key behind it */
 #define KEY_CELLS     4096u /* callers that are told apart in rn_forward.callers */
+#define RESULT_TAG_AT 8u    /* after the call's id: the tag of the Option that has the result */
 #define LOOK_NS       UINT64_C(1000000000) /* between two looks at a call, at most */
 /* A worker may notice this much before our timer that a call's time has run out. */
 #define EARLY_NS UINT64_C(1000000)
@@ -326,7 +327,15 @@ void call_on_timer(struct rn_timer *t);
  * NULL. RN_OK or RN_ERR_LIMIT. */
 int buf_append(struct fwd_call *k, struct fwd_buf *b, struct fwd_chunk *small, const uint8_t *data,
                size_t len);
-/* The same for bytes of the request, by reference. queued: from rn_quic_stream_last. */
+/* b is empty, and its next len bytes are those of `small`. */
+static inline void buf_fill_small(struct fwd_buf *b, struct fwd_chunk *small, size_t len) {
+  small->next = NULL;
+  small->at = b->end;
+  small->len = (uint32_t)len;
+  b->head = b->tail = small;
+  b->end += len;
+}
+/* As buf_append for bytes of the request, by reference. queued: from rn_quic_stream_last. */
 int buf_refer(struct fwd_call *k, const uint8_t *queued, size_t len);
 /* The bytes at offset `at`, base <= at < end; *len: how many, at least 1. */
 const uint8_t *buf_at(const struct fwd_buf *b, uint64_t at, size_t *len);

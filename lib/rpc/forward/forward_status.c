@@ -223,7 +223,8 @@ static void announce_result(const struct fwd_call *k, const struct rn_quic_part 
     rn_quic_stream_announce(k->client, rn_wire_u64(head + RN_WIRE_RESULT_HEAD_BYTES - 8));
 }
 
-void status_translate(struct fwd_try *t, const uint8_t *data, size_t len, bool fin) {
+static __attribute__((noinline)) void translate(struct fwd_try *t, const uint8_t *data, size_t len,
+                                                bool fin) {
   struct fwd_call *k = t->call;
   struct fwd_reading *r = &k->reading;
   struct passage p; /* no initialiser: it would clear the blocks */
@@ -277,4 +278,26 @@ void status_translate(struct fwd_try *t, const uint8_t *data, size_t len, bool f
     pump_response(k, &p.parts[PART_BODY], 1, fin);
   else
     pump_response(k, p.parts, PART_COUNT, fin);
+}
+
+/* Whether data is a whole unary result behind an empty block. */
+static bool is_plain_result(const struct fwd_try *t, const uint8_t *data, size_t len) {
+  const struct fwd_call *k = t->call;
+  return k->response == RESPONSE_AWAITED && k->kind == RN_HANDLER_UNARY && t->blocks &&
+         !k->reading.head && buf_empty(&k->status) && len > RN_WIRE_RESULT_HEAD_BYTES &&
+         data[0] == RN_BLOCK_EMPTY && data[1 + RESULT_TAG_AT] != 0;
+}
+
+void status_translate(struct fwd_try *t, const uint8_t *data, size_t len, bool fin) {
+  struct fwd_call *k = t->call;
+  if (!fin || !is_plain_result(t, data, len) || !rn_quic_has_fast_paths(k->f->quic)) {
+    translate(t, data, len, fin);
+    return;
+  }
+  size_t body_bytes = len - 1;
+  k->reading.head = true;
+  (void)answer_read(t, data + 1, &body_bytes, true);
+  try_wins(t);
+  k->resp_credited += k->blocks;
+  pump_response(k, &(struct rn_quic_part){ data + !k->blocks, len - !k->blocks }, 1, true);
 }

@@ -1,9 +1,9 @@
 /* lib/rpc/forward/forward_try.c: tries workers, one after another or two at a time, until one
  * answers. */
 #include "config/config.h"
-#include "rpc/clear.h"
 #include "quic/liveness.h"
 #include "rpc/forward/forward_priv.h"
+#include "util/clear.h"
 #include "util/err.h"
 #include "wire/rpc.h"
 

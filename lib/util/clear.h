@@ -1,4 +1,4 @@
-/* lib/rpc/clear.h: zeroes a small object on the path of each call. */
+/* lib/util/clear.h: zeroes a small object on the path of each call. */
 #pragma once
 #include <stddef.h>
 #include <stdint.h>
