@@ -29,6 +29,15 @@ static int write_to_worker(struct fwd_try *t, const uint8_t *data, size_t len, b
   return rn_quic_stream_write(t->s, data, len, fin);
 }
 
+/* Whether t's stream ends with the request's first `end` bytes, which are all that have come. The
+ * published client holds its FIN back until it has the answer. Our workers need no such wait, and
+ * without a FIN a small request could not take the fast path. */
+static bool ends_stream(const struct fwd_try *t, uint64_t end) {
+  const struct fwd_call *k = t->call;
+  return k->request == REQUEST_FIN || (k->request == REQUEST_WHOLE && t->blocks &&
+                                       k->kind == RN_HANDLER_UNARY && end == call_request_bytes(k));
+}
+
 bool pump_meets_empty(const struct fwd_call *k) {
   for (uint32_t i = 0; k->has_empty && i < TRIES_AT_ONCE; i++) {
     if (try_listens(&k->tries[i]) && !k->tries[i].blocks)
@@ -63,7 +72,7 @@ void pump_to_worker(struct fwd_try *t) {
   while (is_behind(k, t)) {
     size_t n;
     const uint8_t *data = buf_at(&k->req, t->sent, &n);
-    bool fin = k->request == REQUEST_FIN && t->sent + n == k->req.end;
+    bool fin = t->sent + n == k->req.end && ends_stream(t, k->req.end);
     int err = write_to_worker(t, data, n, fin);
     if (err == RN_ERR_AGAIN)
       return;
@@ -124,10 +133,13 @@ static int keep_for_retry(const struct fwd_try *t, const uint8_t *data, size_t l
 }
 
 /* Writes new bytes straight to the sole listener. False: not written. */
-static bool pass_to_worker(struct fwd_call *k, const uint8_t *data, size_t len, bool fin) {
+static bool pass_to_worker(struct fwd_call *k, const uint8_t *data, size_t len) {
   struct fwd_try *t = sole_listener(k);
   if (t == NULL)
     return false;
+  if (t->fin_sent && len == 0)
+    return true;
+  const bool fin = ends_stream(t, k->req.end + len);
   if (k->request == REQUEST_PARTIAL)
     rn_quic_stream_announce(t->s, k->params_bytes);
   if (write_to_worker(t, data, len, fin) != RN_OK)
@@ -167,7 +179,7 @@ void pump_request(struct fwd_call *k, const uint8_t *data, size_t len) {
   if (k->replay != REPLAY_NONE && (k->req.end + len > f->cfg.replay_bytes ||
                                    (!has_room_to_keep(k, len) && k->place != PLACE_QUEUED)))
     keep_no_more(k);
-  if (pass_to_worker(k, data, len, k->request == REQUEST_FIN)) {
+  if (pass_to_worker(k, data, len)) {
     if (makes_credit_due(k, &k->flow.up, k->req.end, len))
       credit_client(k);
     return;
