@@ -18,8 +18,8 @@ from servers import CROWD_LIMITS, Node, UdpNode, VhostNode, counters, resident_b
 from switch import Switch
 from whole_path import WholePath
 
-PACKED_AFTER_S = 3.5  # a node packs an idle connection within this time
-SHORT_HEAP = 1.25  # as a multiple of what the connections take while they are not packed
+PACKED_AFTER_S = 4  # a node packs an idle connection within this time
+SHORT_HEAPS_KIB = 28, 36  # for each connection. It needs over half of each, and still fits before it is packed
 
 
 class XdpNode(Node):
@@ -166,7 +166,7 @@ class Rig:
 
             before = sample()
             _, _, (during, _, _) = sampled([self.command(server, load, 0.1)], wait_s, 0.1, [], sample)
-        return {"packed": during["packed"], "all_heap_bytes": during["heap_bytes"], **{key: during[key] - before[key] for key in ("resident_bytes", "heap_bytes")}}
+        return {"packed": during["packed"], **{key: during[key] - before[key] for key in ("resident_bytes", "heap_bytes")}}
 
 
 def limit(r: Rig) -> Part:
@@ -212,7 +212,7 @@ def drivers(r: Rig) -> Part:
 
 
 def connections(r: Rig) -> Part:
-    count, idle = 1000, {}
+    count = 1000
 
     def each(found: Round) -> Round:
         return {"bytes_each": found["resident_bytes"] / count, "heap_bytes_each": found["heap_bytes"] / count}
@@ -222,17 +222,21 @@ def connections(r: Rig) -> Part:
 
     def not_packed(build: str) -> Round:
         """Each client calls once a second, which is too often for packing."""
-        idle[build] = r.held(build, Load(count, 1, rate=count), 1.1)
-        return each(idle[build])
+        return each(r.held(build, Load(count, 1, rate=count), 1.1))
+
+    def short(build: str, each_kib: int) -> Round:
+        return r.held(build, Load(count, 1, rate=1), PACKED_AFTER_S, {"connections": count + 100, "connection_heap": f"{each_kib * count}KiB"})
 
     def packed(build: str) -> Round:
-        """A node may pack only as many as its heap requires. So this takes the saving of each that is packed."""
-        before = idle[build]
-        limits = {"connections": count + 100, "connection_heap": f"{SHORT_HEAP * before['all_heap_bytes'] / 1024:.0f}KiB"}
-        found = r.held(build, Load(count, 1, rate=1), PACKED_AFTER_S, limits)
-        if found["packed"] == 0:
-            raise SystemExit("the node has packed no connection, although its heap is short")
-        return {"heap_bytes_each": (before["heap_bytes"] / count) - (before["heap_bytes"] - found["heap_bytes"]) / found["packed"]}
+        """A node may pack only as many as its heap requires. Two sizes of heap then show what each further packed one saves."""
+        most = short(build, SHORT_HEAPS_KIB[0])
+        left, saved = count - most["packed"], 0.0
+        if left > count / 100:
+            fewer = short(build, SHORT_HEAPS_KIB[1])
+            if most["packed"] < fewer["packed"] + count / 10:
+                raise SystemExit(f"the node packs {most['packed']} connections, and {fewer['packed']} with a larger heap")
+            saved = (fewer["heap_bytes"] - most["heap_bytes"]) / (most["packed"] - fewer["packed"])
+        return {"heap_bytes_each": (most["heap_bytes"] - left * saved) / count}
 
     for state, way in ("busy", busy), ("idle", not_packed), ("packed", packed):
         yield state, r.each_build(way)
