@@ -17,6 +17,7 @@ friend = executable('friend', 'programs/friend.c', dependencies: shared_client)
 crowd = executable('crowd', 'programs/crowd.c', dependencies: shared_client)
 app_kills = executable('app-kills', 'programs/app_kills.c', dependencies: [shared_client, app_dep])
 busy_service = executable('busy-service', 'programs/busy_service.c', dependencies: [library_dep, app_dep])
+many_callers = executable('many-callers', 'programs/many_callers.c', dependencies: library_dep)
 plugin_service = executable('plugin-service', 'programs/plugin_service.c', dependencies: app_dep)
 last_service = executable('last-service', 'programs/last_service.c', dependencies: app_dep)
 job_service = executable('job-service', 'jobs/service.c', dependencies: [app_dep, dependency('threads')])
@@ -24,7 +25,7 @@ few_places = executable('few-places', 'programs/few_places.c', dependencies: app
 other_kernel = shared_module('other_kernel', 'programs/other_kernel.c', name_prefix: '')
 denied = shared_module('denied', 'programs/denied.c', name_prefix: '')
 wall_clock = shared_module('wall_clock', 'programs/wall_clock.c', name_prefix: '')
-system_programs = [other_kernel, denied, wall_clock, few_places, job_service, last_service, plugin_service, fake_dataplane, port_echo, flood, steady, ask, redial, dev_sessions, slow_reader, paced, friend, crowd, busy_service, app_kills]
+system_programs = [other_kernel, denied, wall_clock, few_places, job_service, last_service, plugin_service, fake_dataplane, port_echo, flood, steady, ask, redial, dev_sessions, slow_reader, paced, friend, crowd, busy_service, many_callers, app_kills]
 system_programs += [
   executable('scripted-service', 'scripted/service.c', dependencies: [app_dep, dependency('threads')]),
   executable('scripted-caller', 'scripted/caller.c', dependencies: [library_dep, dependency('threads')]),
