@@ -13,7 +13,7 @@
 /* Entering and leaving cost about as much as the fast path saves on this many packets. After a
  * shorter stay, a connection waits for twice as many visits as the last time. */
 #define WORTH_PACKETS 8U
-#define DELAY_MOST    63U
+#define DELAY_MOST    15U
 #define WINDOW_MOST   (UINT32_C(1) << 30)
 
 #define FLIGHT_FLAGS (NGTCP2_RTB_ENTRY_FLAG_ACK_ELICITING | NGTCP2_RTB_ENTRY_FLAG_PTO_ELICITING)
