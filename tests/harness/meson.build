@@ -2,7 +2,7 @@
 # application.
 harness_inc = include_directories('..')
 harness_dep = declare_dependency(
-  link_with: static_library('rn_harness', files('fixed.c', 'link.c', 'net.c', 'peer.c', 'pki.c', 'transcript.c'),
+  link_with: static_library('rn_harness', files('fixed.c', 'link.c', 'net.c', 'peer.c', 'pki.c', 'tap.c', 'transcript.c'),
     include_directories: [inc, harness_inc], dependencies: [quic_dep, util_dep]),
   include_directories: harness_inc,
   dependencies: [quic_dep, util_dep, dep_cmocka])

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "harness/tap.h"
 #include "harness/transcript.h"
 #include "quic/mtu.h"
 
@@ -45,6 +46,7 @@ struct net *net_new(uint64_t seed) {
   n->heap = calloc(QUEUE_MAX, sizeof(*n->heap));
   n->log = transcript_new();
   rn_rng_init(&n->rng, seed);
+  tap_begin();
   return n;
 }
 

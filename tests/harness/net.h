@@ -39,6 +39,7 @@ struct net_host {
 
 struct net; /* opaque */
 
+/* Also begins the check of packet numbers (tap.h). */
 struct net *net_new(uint64_t seed);
 void net_free(struct net *n);
 uint64_t net_now(const struct net *n);
