@@ -58,6 +58,12 @@ foreach name : ['honest', 'forged']
   test('sim_steady_' + name, sim_steady, args: ['--scenario', name], suite: 'sim', timeout: 300)
 endforeach
 test('sim_steady_all', sim_steady, args: ['--seeds', '2000'], suite: 'long', timeout: 3600)
+# The fast path against the general path.
+sim_fast = executable('test_fast', 'test_fast.c', 'fast/callers.c', 'seeds.c', include_directories: inc, dependencies: rpc_harness_dep, c_args: sim_args)
+foreach name : ['direct', 'forwarded']
+  test('sim_fast_' + name, sim_fast, args: ['--scenario', name], suite: 'sim', timeout: 300)
+endforeach
+test('sim_fast_all', sim_fast, args: ['--seeds', '2000'], suite: 'long', timeout: 3600)
 # Calls through a director to every worker: a test for each scenario.
 sim_fanout = executable('test_fanout', 'test_fanout.c', 'seeds.c', include_directories: inc, dependencies: rpc_harness_dep, c_args: sim_args)
 foreach name : ['loss', 'lost', 'given_up', 'starved']
