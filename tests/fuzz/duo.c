@@ -428,6 +428,7 @@ static void sink_commit(void *ctx, const struct rn_path *path, uint8_t ecn, size
 void duo_tx(struct duo *d, uint8_t side) {
   const struct rn_quic_sink sink = { .reserve = sink_reserve, .commit = sink_commit, .ctx = d };
   uint32_t from = d->count;
+  d->sender = side;
   /* Timers first, as in a turn of the lcore's loop, because handshakes begin in timers. */
   rn_wheel_fire(&d->sides[side].wheel, d->now_ns);
   rn_quic_tx(d->sides[side].q, d->now_ns, &sink);
@@ -440,6 +441,7 @@ void duo_rx(struct duo *d, uint8_t side, const struct rn_path *path, uint8_t ecn
             const uint8_t *bytes, size_t len) {
   uint8_t *exact = fuzz_exact(bytes, len);
   const struct rn_dgram dg = { .data = exact, .len = (uint32_t)len, .ecn = ecn, .path = *path };
+  d->sender = side;
   rn_quic_rx(d->sides[side].q, d->now_ns, &dg, 1);
   fuzz_free(exact, len);
   CHECK(rn_quic_check(d->sides[side].q) == RN_OK);

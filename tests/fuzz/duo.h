@@ -73,7 +73,8 @@ struct duo_side {
 
 struct duo {
   uint64_t now_ns;
-  bool honest; /* no attacker: received bytes must equal written bytes */
+  bool honest;    /* no attacker: received bytes must equal written bytes */
+  uint8_t sender; /* the side whose endpoint was called last, to send or to receive */
   struct duo_side sides[DUO_SIDES];
   uint32_t count;
   struct duo_dgram dgrams[DUO_DGRAMS];

@@ -17,6 +17,7 @@ fuzz_targets = {
   'context': wire_dep,
   'description': declare_dependency(dependencies: [codec_dep, wire_dep, dep_yyjson]),
   'endpoint': harness_dep,
+  'fast': harness_dep,
   'forward': rpc_harness_dep,
   'frame': wire_dep,
   'handover': declare_dependency(dependencies: parent_dep, link_args: '-Wl,--wrap=close'),
@@ -51,6 +52,7 @@ fuzz_more = {
   'app': files('quic_model.c'),
   'description': files('../../tools/call/show.c', '../../tools/call/terminal.c'),
   'endpoint': files('duo.c', 'forge.c'),
+  'fast': files('duo.c', 'forge.c'),
   'ops': files('duo.c'),
   'control': files('../../tools/ctl/rpcnetctl_columns.c', '../../tools/ctl/rpcnetctl_print.c'),
   'record': otlp_source,
@@ -61,7 +63,7 @@ fuzz_more = {
 }
 # Targets that make a handshake for each input, or simulate minutes of a cluster, get a fifth of
 # the changes.
-fuzz_slow = ['steady', 'clusters', 'endpoint', 'forward', 'ops', 'sessions']
+fuzz_slow = ['steady', 'clusters', 'endpoint', 'fast', 'forward', 'ops', 'sessions']
 fuzz_inc = [inc, include_directories('..')]
 
 foreach name, dep : fuzz_targets

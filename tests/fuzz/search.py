@@ -19,7 +19,7 @@ OPTIONS = [
 ]
 # These targets play scripts, and ignore what follows the last step. They run too few inputs for
 # libFuzzer to reach that length by itself.
-SCRIPT_BYTES = {"steady": 102, "forward": 81}
+SCRIPT_BYTES = {"fast": 160, "steady": 102, "forward": 81}
 STATUS = re.compile(r"^#(\d+)\s+\w+ +cov: (\d+) ft: (\d+) corp: (\d+)", re.MULTILINE)
 
 
