@@ -36,6 +36,12 @@ enum fast_reason {
   FAST_LEFT_IDLE,   /* a keep-alive, the idle timeout, or memory is short */
 };
 
+/* Whether connections have to give their blocks up. That is before the reserve begins, because
+ * spans that are partly used can exhaust the heap earlier. */
+static inline bool fast_lacks_memory(const struct rn_quic *q) {
+  return q->heap_share->used > (q->heap_share->free + 3 * q->heap_share->open) / 4;
+}
+
 /* ---- due.c ---- */
 
 size_t fast_footprint(uint32_t conns);

@@ -252,7 +252,7 @@ static inline enum fast_visit watch(struct rn_quic_conn *c, struct fast *f) {
   uint64_t at_ns = fast_rest_end_ns(c, f);
   if (f->has_grown && conn_streams(c) == 0)
     at_ns = ngtcp2_min(at_ns, ngtcp2_max(c->trim_at_ns, f->sent_ns + fast_pto_ns(f)));
-  if (at_ns <= clock_ns(q) || q->heap_share->used > q->heap_share->open)
+  if (at_ns <= clock_ns(q) || fast_lacks_memory(q))
     return leave(c, FAST_LEFT_IDLE);
   const bool is_paced = c->frames != NULL || owes_credit(f);
   if (is_paced && f->was_paced && f->sent_ns == clock_ns(q))

@@ -18,6 +18,7 @@
  *   kind + 0..8      a word, and how many of its lowest bytes follow
  *
  * Addresses and times resemble earlier ones, so only the bytes in which they differ are kept. */
+#include "quic/fast/fast.h"
 #include "quic/quirks/brief.h"
 
 #include <string.h>
@@ -506,13 +507,15 @@ uint64_t pack_watch(struct rn_quic_conn *c, uint64_t at_ns) {
 }
 
 void pack_sooner(struct rn_quic *q) {
-  if (!is_short(q) || q->cfg.pack_after_ns == 0)
+  if (!is_short(q))
     return;
   for (uint32_t i = 0; i < LOOKED_AT; i++) {
     struct rn_quic_conn *c = &q->conns[q->pack_hand];
     q->pack_hand = (q->pack_hand + 1) % q->conn_fresh;
-    if (conn_has_state(c) && c->confirmed && conn_streams(c) == 0 && c->pack_at_ns <= clock_ns(q) &&
-        c->heard_ns + SHORT_NS <= clock_ns(q))
+    if (c->fast != NULL && fast_lacks_memory(q))
+      conn_mark_dirty(c); /* fast_write gives its block up */
+    if (q->cfg.pack_after_ns != 0 && conn_has_state(c) && c->confirmed && conn_streams(c) == 0 &&
+        c->pack_at_ns <= clock_ns(q) && c->heard_ns + SHORT_NS <= clock_ns(q))
       conn_mark_dirty(c); /* pack_watch follows */
   }
 }
