@@ -39,7 +39,7 @@ test('quic_contain',
   suite: 'unit')
 
 quic_tests = {}
-foreach name : ['acks', 'admit', 'backlog', 'brief', 'credit', 'dial', 'dial_ports', 'edits', 'endpoint', 'epochs', 'fragments', 'gone', 'heavy', 'inspect', 'least_heap', 'memory', 'mtu', 'order', 'overdue', 'pace', 'pack', 'segwait', 'signing', 'tx']
+foreach name : ['acks', 'admit', 'backlog', 'brief', 'credit', 'dial', 'dial_ports', 'edits', 'endpoint', 'epochs', 'fast', 'fragments', 'gone', 'heavy', 'inspect', 'least_heap', 'memory', 'mtu', 'order', 'overdue', 'pace', 'pack', 'segwait', 'signing', 'tx']
   quic_tests += { name: executable('test_quic_' + name, 'test_@0@.c'.format(name), include_directories: inc, dependencies: harness_dep) }
   test('quic_' + name, quic_tests[name], suite: 'unit', timeout: 120)
 endforeach
