@@ -446,8 +446,8 @@ bool signing_overdue(const struct rn_quic_conn *c);
 bool signing_is_behind(const struct rn_quic *q, uint16_t prefix);
 
 /* rx.c: gives c the datagrams d[0..n). If there are several, they have short headers, one path and
- * one DCID. Returns how many it took: at least one, and fewer than n only if c has ended or cannot
- * be unpacked. */
+ * one DCID. Returns how many it took: at least one, and fewer than n only if c is fast, has ended,
+ * or cannot be unpacked. */
 size_t conn_read(struct rn_quic_conn *c, const struct rn_dgram *d, size_t n);
 /* Whether d has the path and the connection ID of `first`, and a short header like it. */
 bool rx_belongs_to(const struct rn_dgram *d, const struct rn_dgram *first);

@@ -47,6 +47,7 @@ static void on_timer(struct rn_timer *t) {
   const size_t first = (size_t)(g - q->fast.groups) * FAST_GROUP;
   const uint64_t now_ns = clock_ns(q);
   uint64_t next_ns = FAST_NEVER - 1;
+  g->at_ns = FAST_NEVER; /* an event may set the timer again */
   for (size_t slot = first; slot < first + FAST_GROUP; slot++) {
     const uint64_t before_ns = q->fast.due_ns[slot] - 1;
     if (before_ns < now_ns)
@@ -54,8 +55,7 @@ static void on_timer(struct rn_timer *t) {
     else if (before_ns < next_ns)
       next_ns = before_ns;
   }
-  g->at_ns = FAST_NEVER;
-  if (next_ns + 1 != FAST_NEVER)
+  if (next_ns + 1 < g->at_ns)
     fast_group_arm(g, next_ns + 1);
 }
 

@@ -316,6 +316,8 @@ static inline void take_packet(struct rn_quic_conn *c, struct fast *f, const str
     take_ack(c, f, p);
   if (p->elicits)
     owe_ack(c, f, d, has_message(p));
+  if (c->has_expired) /* it ends when its last response is acknowledged */
+    conn_mark_dirty(c);
   f->tx.max = ngtcp2_max(f->tx.max, p->max_data);
   f->streams.max = ngtcp2_max(f->streams.max, p->max_streams);
   fast_arm(c, f);

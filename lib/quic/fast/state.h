@@ -87,6 +87,7 @@ struct fast {
   bool owes_gap : 1;       /* no ACK has had that gap yet */
   bool restarts_idle : 1;  /* with the next packet that has to be acknowledged */
   bool has_grown : 1;      /* pack_has_grown */
+  bool has_own_rate : 1;   /* fast_pace_ns */
   bool was_paced : 1;      /* pacing has ended the last visit */
   uint8_t dcid_bytes;
   uint8_t dcid[NGTCP2_MAX_CIDLEN];
@@ -136,10 +137,13 @@ static inline uint64_t fast_pto_ns(const struct fast *f) {
          f->peer_delay_ns;
 }
 
-/* The time that `bytes` take at the pacing rate, which follows the round trip. */
-#define FAST_PACE_BITS 32U
+/* The time that `bytes` take at the pacing rate. It follows the round trip, unless the congestion
+ * controller has a rate of its own. */
+#define FAST_PACE_BITS   32U
+#define FAST_PACE_OWN_NS (UINT64_C(1) << 20) /* stands for the round trip then */
 static inline uint64_t fast_pace_ns(const struct fast *f, uint32_t bytes) {
-  return ((uint64_t)f->rtt_ns * f->pace_scale >> (FAST_PACE_BITS - 10)) * bytes >> 10;
+  const uint64_t rtt_ns = f->has_own_rate ? FAST_PACE_OWN_NS : f->rtt_ns;
+  return (rtt_ns * f->pace_scale >> (FAST_PACE_BITS - 10)) * bytes >> 10;
 }
 
 /* The peer's first window for a stream that we have opened (local), or that it has. */

@@ -177,8 +177,7 @@ static uint32_t pace_scale(const ngtcp2_conn *ng) {
   const ngtcp2_conn_stat *st = &ng->cstat;
   if (ng->cc_algo != NGTCP2_CC_ALGO_BBR)
     return (uint32_t)((UINT64_C(4) << FAST_PACE_BITS) / 5 / st->cwnd);
-  return capped((st->pacing_interval_m << (FAST_PACE_BITS - 10)) / ngtcp2_max(st->smoothed_rtt, 1),
-                UINT32_MAX);
+  return capped((st->pacing_interval_m << (FAST_PACE_BITS - 10)) / FAST_PACE_OWN_NS, UINT32_MAX);
 }
 
 static void take_path(const struct rn_quic_conn *c, const ngtcp2_conn *ng, struct fast *f) {
@@ -186,6 +185,7 @@ static void take_path(const struct rn_quic_conn *c, const ngtcp2_conn *ng, struc
   const ngtcp2_transport_params *peer = ng->remote.transport_params;
   f->window = capped(st->cwnd, WINDOW_MOST);
   f->pace_scale = pace_scale(ng);
+  f->has_own_rate = ng->cc_algo == NGTCP2_CC_ALGO_BBR;
   f->packet_bytes =
       (uint16_t)capped(steady_packet_bytes(ng, c->q->cfg.max_udp_payload), FAST_PACKET_MAX);
   f->burst_bytes = capped(st->send_quantum, WINDOW_MOST);
