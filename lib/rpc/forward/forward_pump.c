@@ -22,6 +22,8 @@ static bool makes_credit_due(const struct fwd_call *k, const struct fwd_window *
 /* ---- requests ---- */
 
 static int write_to_worker(struct fwd_try *t, const uint8_t *data, size_t len, bool fin) {
+  if (t->fin_sent) /* these bytes follow the request, and mean nothing */
+    return RN_OK;
   if (t->blocks && t->context_bytes == 0)
     return context_write(t, data, len, fin);
   if (!t->blocks && t->call->has_empty) /* it would wait for 4 GiB: pump_meets_empty */
@@ -34,8 +36,9 @@ static int write_to_worker(struct fwd_try *t, const uint8_t *data, size_t len, b
  * without a FIN a small request could not take the fast path. */
 static bool ends_stream(const struct fwd_try *t, uint64_t end) {
   const struct fwd_call *k = t->call;
-  return k->request == REQUEST_FIN || (k->request == REQUEST_WHOLE && t->blocks &&
-                                       k->kind == RN_HANDLER_UNARY && end == call_request_bytes(k));
+  return k->request == REQUEST_FIN ||
+         (k->request == REQUEST_WHOLE && t->blocks && k->kind == RN_HANDLER_UNARY &&
+          end == call_request_bytes(k) && rn_quic_has_fast_paths(k->f->quic));
 }
 
 bool pump_meets_empty(const struct fwd_call *k) {
@@ -137,8 +140,8 @@ static bool pass_to_worker(struct fwd_call *k, const uint8_t *data, size_t len) 
   struct fwd_try *t = sole_listener(k);
   if (t == NULL)
     return false;
-  if (t->fin_sent && len == 0)
-    return true;
+  if (t->fin_sent)
+    return len == 0;
   const bool fin = ends_stream(t, k->req.end + len);
   if (k->request == REQUEST_PARTIAL)
     rn_quic_stream_announce(t->s, k->params_bytes);
