@@ -214,7 +214,7 @@ def handshakes(r: Results) -> str:
 
 
 def memory(r: Results) -> str:
-    rows = r.table(STARTED, Row("Each further idle connection", "Memory", "further idle connection", MEMORY.key),
+    rows = r.table(STARTED, Row("Each further idle connection, once it is packed", "Memory", "further idle connection", MEMORY.key),
                    Row("Each of 1,000 busy connections, with the fixed costs of that load", "Many clients", "1,000", MEMORY.key, peers=CRATE))
     further = further_busy_bytes(r.run)
     return f"""## Memory
@@ -225,7 +225,7 @@ These rows show the resident memory of all server processes.
 
 ### The memory of a connection
 
-A connection's memory depends on {full(packet_tables.CONNECTIONS, "what it does")}. An idle connection takes least once it is [packed](internals/architecture.md).
+A connection's memory depends on {full(packet_tables.CONNECTIONS, "what it does")}. An idle connection is [packed](internals/architecture.md) only while more than half of `limits.connection_heap` is in use.
 
 {packet_tables.state_table(packet_tables.stored())}
 
