@@ -381,8 +381,8 @@ limits:
   # Send buffers of 4 KiB. Allowed: a whole number from 16 to 4194304.
   # bulk_segments: 16384
   # Memory for the state of connections: at least 1152 KiB for the first, and 12 KiB for each
-  # further one. An idle connection takes 4 KiB, a busy one up to 45 KiB: so 12 KiB is enough while
-  # at most a fifth of them are busy. Allowed: a size from 2MiB to 64GiB.
+  # further one. An idle connection takes 4 KiB once it is packed, a busy one up to 45 KiB: so 12
+  # KiB is enough while at most a fifth of them are busy. Allowed: a size from 2MiB to 64GiB.
   # connection_heap: 256MiB
   # Memory for requests and answers that do not fit one packet. Allowed: a size from 1MiB to 64GiB.
   # request_buffer: 256MiB
