@@ -30,13 +30,14 @@ static const char usage[] =
     "example: test_fast --seed 7\n";
 
 /* What the plays with the fast path have met. Each must occur. */
-#define SUMS(X)                                                                                    \
+/* clang-format off */
+#define SUMS(X) \
   X(calls) X(cancelled) X(expired) X(key_updates) X(moves) X(reloads) X(drains) X(deaths) X(retries)
-#define SUMS_OF_QUIC(X)                                                                            \
-  X(rx_datagrams)                                                                                  \
-  X(tx_datagrams)                                                                                  \
-  X(fast_datagrams) X(fast_entered) X(fast_left_call) X(fast_left_frame) X(fast_left_packet)       \
-      X(fast_left_loss) X(fast_left_window) X(fast_left_upkeep) X(fast_left_idle)
+#define SUMS_OF_QUIC(X) \
+  X(rx_datagrams) X(tx_datagrams) X(fast_datagrams) X(fast_entered) X(fast_left_call) \
+  X(fast_left_frame) X(fast_left_packet) X(fast_left_loss) X(fast_left_window) \
+  X(fast_left_upkeep) X(fast_left_idle)
+/* clang-format on */
 #define FIELD(name) uint64_t name;
 struct sums {
   SUMS(FIELD)

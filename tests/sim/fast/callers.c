@@ -7,7 +7,7 @@
 
 #include "wire/rpc.h"
 
-#define OPEN_MOST  96U /* no limit of a server refuses so many */
+#define OPEN_MOST  96U /* below each limit of the servers */
 #define ITEMS      4U
 #define HASH_PRIME UINT64_C(0x100000001b3)
 
