@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "harness/peer.h"
+#include "harness/tap.h"
 #include "util/err.h"
 
 #define US        UINT64_C(1000)
@@ -121,6 +122,7 @@ static void step(void) {
 static void begin(uint64_t lcore_ns, uint64_t sign_ns, uint64_t client_ns,
                   enum rn_quic_retry retry) {
   memset(&w, 0, sizeof(w));
+  tap_begin();
   w.pki = pki_new(PKI_P256);
   for (enum role r = SERVER; r < ROLES; r++) {
     struct peer *p = &w.of[r].peer;

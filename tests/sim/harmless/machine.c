@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "harness/fixed.h"
+#include "harness/tap.h"
 #include "sys/event.h"
 
 #define BOOT_NS     (1000 * RN_NS_PER_S)
@@ -143,6 +144,7 @@ void machine_server_text(int server, char *out, size_t cap) {
 void machines_start(const struct plan *p) {
   rn_rng_init(&rng, p->seed);
   fixed_seed(p->seed);
+  tap_begin();
   machine_now_ns = BOOT_NS;
   machine_count = p->host_count;
   for (uint32_t i = 0; i < machine_count; i++) {

@@ -5,6 +5,7 @@
 #include "client/refusal.h"
 #include "client/socket/io.h"
 #include "client/socket/udp.h"
+#include "harness/tap.h"
 #include "machine.h"
 #include "util/err.h"
 
@@ -19,7 +20,10 @@ struct rn_udp {
 };
 
 int rn_udp_open(const struct rn_addr *local, struct rn_udp **out) {
+  struct rn_ciphers of_library;
   (void)local;
+  if (rn_ciphers_open(&of_library))
+    tap_attach(of_library);
   *out = must_alloc(sizeof(**out));
   (*out)->machine = machine_running;
   (*out)->last_port = SHARED_PORT;
