@@ -102,11 +102,21 @@ static void send_datagram(struct rn_quic_conn *c, struct visit *v, const ngtcp2_
     q->ev->mtu_probe(q->app);
 }
 
+/* A write can fail after it has encrypted its packet, and before it has counted the number. That
+ * packet is never sent, but the CONNECTION_CLOSE must not have its nonce. */
+static void skip_number(ngtcp2_pktns *ns) {
+  if (ns != NULL && ns->tx.last_pkt_num < NGTCP2_MAX_PKT_NUM)
+    ns->tx.last_pkt_num++;
+}
+
 /* Nothing is written: there is nothing to send (err is 0), or the connection ends. */
 static enum written write_nothing(struct rn_quic_conn *c, struct visit *v, ngtcp2_ssize err) {
   commit(v, &c->path, 0, 0);
   if (err == 0)
     return WROTE_NOTHING;
+  skip_number(conn_ng(c)->in_pktns);
+  skip_number(conn_ng(c)->hs_pktns);
+  skip_number(&conn_ng(c)->pktns);
   conn_fail(c, (int)err);
   return CONN_ENDED;
 }
