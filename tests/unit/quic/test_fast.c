@@ -556,6 +556,25 @@ TEST(as_many_connections_with_a_silent_call_fit_a_small_heap) {
 
 /* ---- reloads ---- */
 
+TEST(an_expired_connection_ends_with_the_ack_of_its_last_response) {
+  EACH_PATH(path) {
+    prepare(path);
+    start(MS);
+    call(&w, zeros, 8);
+    run_ns(MS + MS / 2); /* the response is in flight */
+    struct rn_quic_conn *c = w.server.conn;
+    c->q->expiry_drain_ns = 30000 * MS;
+    c->has_expired = true;
+    c->expired_ns = net_now(w.net);
+    conn_mark_dirty(c);
+    run_ns(MS);
+    assert_int_equal(w.server.closed, 0);
+    run_ns(50 * MS);
+    assert_int_equal(w.server.closed, 1);
+    world_end(&w);
+  }
+}
+
 TEST(a_reload_turns_the_fast_path_off_and_on) {
   prepare(FAST);
   start(MS);
