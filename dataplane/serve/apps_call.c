@@ -1,8 +1,8 @@
 /* dataplane/serve/apps_call.c: handlers of the methods that applications serve, and the life of a
  * call. */
 #include "dataplane/serve/apps_priv.h"
-#include "util/clear.h"
 #include "util/err.h"
+#include "util/layout.h"
 #include "wire/rpc.h"
 
 #include <stddef.h>

@@ -13,7 +13,7 @@
  *   stream.c     streams and their send queues
  *   order.c      which stream of a connection sends next
  *   pace.c       limits what a stream sends and receives in a second
- *   window.c     windows that begin small
+ *   window.c     credit for received bytes, and windows that begin small
  *   seg.c        send segments
  *   segwait.c    streams that wait for send segments
  *   room.c       ends connections that hold most of a pool that is short

@@ -17,7 +17,7 @@
 #include "quic/quic_priv.h"
 #include "quic/seg.h"
 #include "quic/window.h"
-#include "util/clear.h"
+#include "util/layout.h"
 
 #include <assert.h>
 #include <string.h>
@@ -615,35 +615,6 @@ void rn_quic_stream_paid_by(struct rn_quic_stream *s, const struct rn_quic_conn 
 void rn_quic_stream_keep_whole(struct rn_quic_stream *s) { s->whole = true; }
 uint64_t rn_quic_stream_queued(const struct rn_quic_stream *s) { return s->queued_end - s->acked; }
 uint64_t rn_quic_stream_acked(const struct rn_quic_stream *s) { return s->acked; }
-
-void rn_quic_stream_consume_conn(struct rn_quic_stream *s, size_t n) {
-  struct rn_quic_conn *c = s->conn;
-  if (c->fast != NULL) {
-    c->fast->rx_unsent += n;
-    if (fast_owes_bytes(c->fast))
-      conn_mark_dirty(c);
-  } else if (n > 0 && conn_has_state(c)) {
-    ngtcp2_conn_extend_max_offset(conn_ng(c), n);
-    conn_mark_dirty(c);
-  }
-}
-
-void rn_quic_stream_consume_own(struct rn_quic_stream *s, size_t n) {
-  struct rn_quic_conn *c = s->conn;
-  if (n == 0 || !conn_has_state(c) || s->rx_done)
-    return;
-  if (s->brief) {
-    s->own_credit += (uint32_t)n;
-    return;
-  }
-  pace_taken(s, n);
-  conn_mark_dirty(c);
-}
-
-void rn_quic_stream_consume(struct rn_quic_stream *s, size_t n) {
-  rn_quic_stream_consume_conn(s, n);
-  rn_quic_stream_consume_own(s, n);
-}
 
 static void drop_data(void *owner, struct rn_quic_stream *s, const uint8_t *data, size_t len,
                       bool fin) {

@@ -19,6 +19,35 @@ struct rn_quic_window rn_quic_stream_window(const struct rn_quic_stream *s) {
   return (struct rn_quic_window){ (uint32_t)first, (uint32_t)(most > first ? most : first) };
 }
 
+void rn_quic_stream_consume_conn(struct rn_quic_stream *s, size_t n) {
+  struct rn_quic_conn *c = s->conn;
+  if (c->fast != NULL) {
+    c->fast->rx_unsent += n;
+    if (fast_owes_bytes(c->fast))
+      conn_mark_dirty(c);
+  } else if (n > 0 && conn_has_state(c)) {
+    ngtcp2_conn_extend_max_offset(conn_ng(c), n);
+    conn_mark_dirty(c);
+  }
+}
+
+void rn_quic_stream_consume_own(struct rn_quic_stream *s, size_t n) {
+  struct rn_quic_conn *c = s->conn;
+  if (n == 0 || !conn_has_state(c) || s->rx_done)
+    return;
+  if (s->brief) {
+    s->own_credit += (uint32_t)n;
+    return;
+  }
+  pace_taken(s, n);
+  conn_mark_dirty(c);
+}
+
+void rn_quic_stream_consume(struct rn_quic_stream *s, size_t n) {
+  rn_quic_stream_consume_conn(s, n);
+  rn_quic_stream_consume_own(s, n);
+}
+
 void rn_quic_stream_grant(struct rn_quic_stream *s, size_t n) { rn_quic_stream_consume_own(s, n); }
 
 static void drop_unwanted(void *owner, struct rn_quic_stream *s, const uint8_t *data, size_t len,

@@ -3,8 +3,8 @@
  * has the answer. */
 #include "rpc/classify.h"
 #include "rpc/server_priv.h"
-#include "util/clear.h"
 #include "util/err.h"
+#include "util/layout.h"
 #include "wire/rpc.h"
 #include "wire/swim.h"
 

@@ -1,7 +1,6 @@
 /* lib/rpc/server.c: memory, methods, and the events of streams. */
 #include "quic/overdue.h"
 #include "rpc/server_priv.h"
-#include "util/clear.h"
 #include "util/err.h"
 #include "util/layout.h"
 #include "wire/describe.h"

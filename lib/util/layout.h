@@ -1,6 +1,7 @@
-/* lib/util/layout.h: places the parts of one block of memory one after the other. */
+/* lib/util/layout.h: places the parts of one block of memory, and loads or clears them. */
 #pragma once
 #include <stddef.h>
+#include <stdint.h>
 
 /* Rounds up to whole cache lines. */
 static inline size_t rn_round64(size_t bytes) { return (bytes + 63) & ~(size_t)63; }
@@ -30,4 +31,15 @@ static inline __attribute__((always_inline)) void rn_preload(const void *from, s
     (void)at[i];
   if (bytes > sizeof(void *))
     (void)at[bytes - 1];
+}
+
+/* As memset, for a constant of 16 to 256 bytes. With the options of this build, gcc makes a loop of
+ * a memset, which takes four times as many instructions. */
+static inline __attribute__((always_inline)) void rn_clear(void *object, size_t bytes) {
+  typedef uint64_t block __attribute__((vector_size(16), aligned(1), may_alias));
+  uint8_t *at = object;
+#pragma GCC unroll 16
+  for (size_t i = 0; i + sizeof(block) < bytes; i += sizeof(block))
+    *(volatile block *)(void *)(at + i) = (block){ 0 };
+  *(volatile block *)(void *)(at + bytes - sizeof(block)) = (block){ 0 };
 }

@@ -4,8 +4,8 @@
 #include <assert.h>
 #include <string.h>
 
-#include "util/clear.h"
 #include "util/err.h"
+#include "util/layout.h"
 #include "wire/rpc.h"
 
 #define NUMBER_LONG 0x40u /* in the first byte: a second one follows */

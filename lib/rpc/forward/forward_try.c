@@ -3,8 +3,8 @@
 #include "config/config.h"
 #include "quic/liveness.h"
 #include "rpc/forward/forward_priv.h"
-#include "util/clear.h"
 #include "util/err.h"
+#include "util/layout.h"
 #include "wire/rpc.h"
 
 #include <string.h>
