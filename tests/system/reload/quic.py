@@ -168,6 +168,15 @@ async def pmtud(look):
     return await look.soon(lambda: max(sizes) > 1200)
 
 
+@probe("quic.fast_paths", True, {**NO_PMTUD, "quic.fast_paths": False})
+async def fast_paths(look):
+    fast = await look.rise("quic.fast_datagrams")
+    peer = await look.connect()
+    for _ in range(50):
+        await peer.echo(8)
+    return await look.soon(fast)
+
+
 @probe("quic.initial_rtt", "10ms", {"quic.initial_rtt": "10s"})
 async def initial_rtt(look):
     """Without an acknowledgement, the node sends its first packets again after three times this

@@ -4,6 +4,7 @@
 
 #include "forward_world.h"
 
+#include "rpc/forward/forward_priv.h"
 #include "wire/context.h"
 #include "wire/reason.h"
 
@@ -236,6 +237,28 @@ TEST_WITH(a_client_over_h3_gets_no_blocks, setup, teardown) {
   assert_int_equal(got.o.items, 2);
   assert_int_equal(stats()->response_bytes,
                    RN_WIRE_ERROR_HEAD_BYTES + 6 + (4 + 3) + (4 + strlen(RN_WIRE_FAILED_TEXT)) + 4);
+}
+
+/* A try that counts as closed would make the director ignore the client's reset. */
+TEST_WITH(a_whole_request_gets_its_fin_and_bytes_behind_it_are_dropped, setup, teardown) {
+  uint8_t request[RN_WIRE_REQUEST_HEAD_BYTES(4) + 1];
+  struct rn_quic_stream *s = NULL;
+  start(WORKERS);
+  tell(NULL, "ready");
+  rn_wire_request_head(request, 1, "tell", 4, 1);
+  request[sizeof(request) - 1] = 'w';
+  assert_int_equal(rn_quic_stream_open(world->conn, &s), RN_OK);
+  assert_int_equal(rn_quic_stream_write(s, request, sizeof(request), false), RN_OK);
+  run_ms(100);
+  assert_int_equal(rn_quic_stream_write(s, "more", 4, false), RN_OK);
+  run_ms(100);
+  const struct fwd_call *k = RN_LIST_ENTRY(world->dir.forward->calls.next, struct fwd_call, node);
+  assert_int_equal(stats()->in_flight, 1);
+  assert_true(k->last->fin_sent);
+  assert_false(k->last->closed);
+  rn_quic_stream_reset(s, 0);
+  run_ms(100);
+  assert_int_equal(seen.cancels, 1);
 }
 
 TEST_WITH(a_worker_over_h3_gets_no_blocks, setup, teardown) {
