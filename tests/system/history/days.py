@@ -35,6 +35,7 @@ DRIFTS = {
     r"key_epoch|secret_epoch": "the secret has rotated",
     r"rpcnet_cluster_": "members that have moved are remembered for ten minutes",
     r"quic_(packed|heap_bytes)\b": "idle connections are packed at any time",
+    r"quic_fast_conns": "connections enter and leave the fast path at any time",
     r"net_neighs|pool_peers": "these tables have a fixed size, and keep an address until they need the room",
     r"^(?!rpcnet_)": "the crate's names for rates, and for memory, which of_use judges",
     r"rpcnet_(worker|method)_|rpc_methods": "their names change, and those that are gone are remembered for a time",
