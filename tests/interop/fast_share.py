@@ -16,8 +16,8 @@ from collections import Counter
 from contextlib import closing
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/harness"), str(ROOT / "bench/system")]
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "bench/system"))
 from cases import case, has_progressed, long_case, main
 from emulated import Link
 from fleet import Fleet

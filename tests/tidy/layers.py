@@ -304,7 +304,7 @@ def check_ngtcp2_accessor(tree: Tree) -> Iterator[tuple[str, int, str]]:
         if path in HOLD_NGTCP2:
             continue
         text = code_only(tree.read(path))
-        for m in re.finditer(r"\bng_held\b|\brest\w*(?:\([^()]*\))?\s*(?:->|\.)\s*ng\b", text):
+        for m in re.finditer(r"\bng_held\b|\b(?:fast_)?rest\w*(?:\([^()]*\))?\s*(?:->|\.)\s*ng\b", text):
             yield path, line_of(text, m.start()), f"{m.group()} could number a packet twice: use conn_ng"
 
 

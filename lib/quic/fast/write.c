@@ -183,8 +183,11 @@ static inline size_t write_packet(struct rn_quic_conn *c, struct fast *f, uint8_
                                   bool may_elicit, size_t before_bytes) {
   struct packet p;
   put_header(f, &p, buf);
-  if (may_elicit && c->frames == NULL && (p.flight = empty_flight(c)) == NULL)
-    return 0;
+  if (may_elicit && c->frames == NULL) {
+    p.flight = empty_flight(c);
+    if (p.flight == NULL)
+      return 0;
+  }
   if (f->unacked > 0)
     put_ack(c, f, &p);
   if (may_elicit) {
