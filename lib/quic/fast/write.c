@@ -65,6 +65,12 @@ static inline void put_ack(const struct rn_quic_conn *c, struct fast *f, struct 
   f->ack_ns = FAST_NEVER;
 }
 
+/* A gap is kept until the peer has acknowledged a packet whose ACK shows it. A lone ACK is never
+ * acknowledged, so the next other packet repeats it. */
+static inline bool has_untold_gap(const struct rn_quic_conn *c, const struct fast *f) {
+  return f->has_gap && fast_rest_of(c)->gap_told == INT64_MAX;
+}
+
 static inline bool owes_credit(const struct fast *f) {
   return fast_owes_bytes(f) || fast_owes_streams(f);
 }
@@ -163,7 +169,7 @@ static inline void record(struct rn_quic_conn *c, struct fast *f, const struct p
   if (f->restarts_idle)
     f->idle_ns = now_ns;
   f->restarts_idle = false;
-  if (f->has_gap && p->has_ack && fast_rest_of(c)->gap_told == INT64_MAX)
+  if (p->has_ack && has_untold_gap(c, f))
     fast_rest_of(c)->gap_told = f->number - 1;
 }
 
@@ -188,7 +194,7 @@ static inline size_t write_packet(struct rn_quic_conn *c, struct fast *f, uint8_
     if (p.flight == NULL)
       return 0;
   }
-  if (f->unacked > 0)
+  if (f->unacked > 0 || (may_elicit && has_untold_gap(c, f)))
     put_ack(c, f, &p);
   if (may_elicit) {
     const size_t kept = owes_credit(f) ? CREDIT_BYTES : 0;

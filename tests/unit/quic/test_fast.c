@@ -210,6 +210,26 @@ TEST(a_gap_is_acknowledged_at_once) {
 }
 
 /* RFC 9000 sections 13.2.1 and 13.4.1; RFC 9002 section 7.1. */
+/* s2n-quic skips a number every few packets, and a director's response comes after its ACK. */
+TEST(gaps_that_only_lone_acks_report_do_not_end_the_stay) {
+  prepare(FAST);
+  start(MS);
+  w.server.echo = false;
+  const uint64_t left = times_left(SERVER);
+  for (int i = 0; i < 5; i++) {
+    conn_ng(w.client.conn)->pktns.tx.last_pkt_num++;
+    call(&w, zeros, 8);
+    run_ns(5 * MS);
+    struct rn_list *newest = w.server.conn->streams.prev;
+    assert_int_equal(
+        rn_quic_stream_write(RN_LIST_ENTRY(newest, struct rn_quic_stream, conn_node), "a", 1, true),
+        RN_OK);
+    run_ns(50 * MS);
+  }
+  assert_int_equal(times_left(SERVER), left);
+  world_end(&w);
+}
+
 TEST(a_ce_mark_is_reported_at_once_and_narrows_the_window) {
   EACH_PATH(path) {
     prepare(path);
