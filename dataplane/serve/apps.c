@@ -17,6 +17,7 @@
 #define ALWAYS_POLLED  4U /* so few attachments stay in apps.polled */
 #define LAST_TURNS     4u /* turns that are enough to empty a full ring */
 #define LINGER_NS      2000u
+#define BELL_WAIT_NS   50000U
 #define ABANDONED_NS   (10 * RN_NS_PER_S) /* a handler has this long to notice a cancellation */
 
 /* ---- to control ---- */
@@ -231,6 +232,7 @@ static int attach(struct apps *a, struct attached *app, const struct rn_msg_app_
   app->attached_ns = apps_now(a);
   app->takes_empty = r.version >= 4;
   app->sends_parts = r.version >= 5;
+  app->window.wide = r.version >= 8 ? rn_window_wide(r.size.ring.bytes_cap) : RN_ATTACH_WINDOW;
   app->gives_back = r.version >= 3 && app->takes_context;
   apps_drain_reset(a, app);
   apps_queue_release(a, m->app);
@@ -347,15 +349,33 @@ static void ring_bells(struct apps *a) {
   }
 }
 
+/* While a stream with a wide window keeps the lcore busy, one wake serves several turns. */
+static bool bell_can_wait(const struct apps *a, struct attached *app) {
+  const uint64_t now = apps_now(a);
+  const uint64_t since = app->window.unrung_ns != 0 ? app->window.unrung_ns : now;
+  const bool waits =
+      ((app->window.has_moved && apps_is_wide(a, app, &app->window.down)) ||
+       (apps_is_wide(a, app, &app->window.up) && rn_quic_tx_pending(a->env->quic))) &&
+      now - since < BELL_WAIT_NS;
+  app->window.has_moved = false;
+  app->window.unrung_ns = waits ? since : 0;
+  return waits;
+}
+
 /* The kernel may run an application on the lcore's core as soon as its bell rings. Its answers are
  * then there already, and go with this turn's send. Returns how many messages were read. */
 static uint32_t wake_and_read(struct apps *a) {
   uint32_t all = 0;
+  struct rn_bitset later = { 0 };
+  RN_BITSET_EACH (i, &a->rings) {
+    if (!bell_can_wait(a, &a->apps[i]))
+      continue;
+    rn_bitset_add(&later, i);
+    rn_bitset_remove(&a->rings, i);
+  }
   ring_bells(a);
-  if (a->rings.count == 0)
-    return 0;
   const struct rn_bitset woken = a->rings;
-  a->rings = (struct rn_bitset){ 0 };
+  a->rings = later;
   RN_BITSET_EACH (i, &woken) {
     const uint32_t n = apps_read(a, &a->apps[i]);
     a->env->modules->awaits_process |= n == 0;

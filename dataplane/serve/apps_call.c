@@ -297,7 +297,7 @@ static int on_item(struct rn_call *rpc, const uint8_t *data, size_t len) {
 
 static bool takes_items(struct rn_call *rpc) {
   struct app_call *c = call_of(rpc);
-  c->is_refused = c->app == NULL || c->down_open >= RN_ATTACH_WINDOW;
+  c->is_refused = c->app == NULL || !apps_takes_item(c->method->apps, c);
   return !c->is_refused;
 }
 

@@ -147,7 +147,8 @@ __attribute__((flatten)) int apps_give(struct apps *a, struct attached *app, str
   c->entry.placed_ns = apps_now(a);
   rn_list_push_back(&app->calls, &c->node);
   rn_bitset_add(&a->polled, app->idx);
-  app->in_flight++;
+  if (app->in_flight++ == 0)
+    app->window.down = app->window.up = (struct rn_window_pace){ 0 };
   app->given++;
   app->fresh++;
   if (c->method->trouble != NULL)
@@ -167,7 +168,7 @@ __attribute__((flatten)) int apps_give(struct apps *a, struct attached *app, str
 /* ---- items ---- */
 
 int apps_send_item(struct apps *a, struct app_call *c, const uint8_t *data, size_t len) {
-  if (c->app == NULL || (c->sent == 0 && c->down_open >= RN_ATTACH_WINDOW))
+  if (c->app == NULL || (c->sent == 0 && !apps_takes_item(a, c)))
     return RN_ERR_AGAIN;
   do {
     const size_t left = len - c->sent, n = left < c->app->piece ? left : c->app->piece;
@@ -182,18 +183,29 @@ int apps_send_item(struct apps *a, struct app_call *c, const uint8_t *data, size
     c->sent += n;
   } while (c->sent < len);
   c->sent = 0;
+  c->app->window.has_moved = true;
   return RN_OK;
 }
 
 void apps_tell_window(struct apps *a, struct app_call *c) {
-  if (c->rpc == NULL || c->app == NULL || c->up_left > 0 || c->up_open < RN_ATTACH_WINDOW / 2 ||
+  struct attached *app = c->app;
+  if (c->rpc == NULL || app == NULL || c->up_left > 0 ||
+      c->up_open < (c->is_wide ? app->window.wide : RN_ATTACH_WINDOW) / 2 ||
       rn_call_kept(c->rpc) > 0)
     return;
-  const struct rn_attach_head head = { .call = c->number, .value = c->up_open };
-  if (apps_push(a, c->app, RN_DOWN_WINDOW, &head, NULL, 0) == RN_OK)
-    c->up_open = 0;
-  else
+  const bool is_wide = apps_is_wide(a, app, &app->window.up);
+  const struct rn_attach_head head = { .call = c->number,
+                                       .value = c->up_open,
+                                       .total = is_wide ? app->window.wide : 0 };
+  if (apps_push(a, app, RN_DOWN_WINDOW, &head, NULL, 0) != RN_OK) {
     apps_due(c);
+    return;
+  }
+  if (app->in_flight == 1)
+    rn_window_taken(&app->window.up, app->window.wide, c->up_open, apps_now(a));
+  c->up_open = 0;
+  c->is_wide = is_wide;
+  c->was_wide |= is_wide;
 }
 
 /* ---- messages that had no room ---- */

@@ -29,6 +29,7 @@
 #include "attach/hello.h"
 #include "attach/map.h"
 #include "attach/trial.h"
+#include "attach/window.h"
 #include "cluster/balance/track.h"
 #include "dataplane/app_maps.h"
 #include "dataplane/module.h"
@@ -147,6 +148,12 @@ struct attached {
   uint64_t given, errors, full, stalls;
   uint64_t attached_ns;
   struct rn_last_resort last_resort;
+  struct {
+    struct rn_window_pace down, up;
+    uint32_t wide;       /* bytes of a wide window; RN_ATTACH_WINDOW: it has none */
+    bool has_moved;      /* it has got items since its bell was last checked */
+    uint64_t unrung_ns;  /* since when its bell waits for more of them; 0: it does not */
+  } window;              /* of its sole stream */
   struct rn_tally times; /* from sending a call to reading its answer */
 };
 
@@ -190,6 +197,7 @@ struct app_call {
   bool is_probe;             /* of an attachment that was ejected */
   bool was_held_back;        /* already counted in stats.held_back */
   bool is_refused;           /* streaming: an item waits in the server for rn_call_resume */
+  bool is_wide, was_wide;    /* by its last WINDOW, and by any */
   bool says_cancel;          /* CANCEL is due */
   bool says_grant;           /* GRANT or PART is due */
   bool says_end;             /* END is due: the client sends no more items */
@@ -279,6 +287,20 @@ static inline uint32_t *apps_streams(const struct apps *a, const struct attached
   return &a->streams[(size_t)app->idx * a->env->topo->config.limits.connections + conn];
 }
 static inline uint64_t apps_now(const struct apps *a) { return rn_wheel_now(a->wheel); }
+static inline bool apps_is_wide(const struct apps *a, const struct attached *app,
+                                const struct rn_window_pace *pace) {
+  return app->in_flight == 1 && rn_window_is_quick(pace, apps_now(a)) &&
+         app->window.wide > RN_ATTACH_WINDOW;
+}
+/* Whether the application may get another item of c. */
+static inline bool apps_takes_item(const struct apps *a, const struct app_call *c) {
+  return c->down_open < RN_ATTACH_WINDOW ||
+         (c->down_open < c->app->window.wide && apps_is_wide(a, c->app, &c->app->window.down));
+}
+/* Whether it may send one. Items of a wide window can still come after that has narrowed. */
+static inline bool apps_may_send_item(const struct app_call *c) {
+  return c->up_open < (c->was_wide ? c->app->window.wide : RN_ATTACH_WINDOW);
+}
 /* Whether the attachment's handler has the idempotent mark, if c needs it. */
 static inline bool apps_mark_fits(const struct attached *app, const struct app_call *c) {
   return !c->needs_mark || rn_bitset_has(&c->method->idempotent, app->idx);

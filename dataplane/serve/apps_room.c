@@ -84,7 +84,7 @@ int apps_room_finished(struct apps *a, struct app_call *c) {
 
 int apps_room_offer(struct apps *a, struct app_call *c, const struct up_msg *m) {
   if (c->app->annex == NULL || c->up_left > 0 || m->len > 0 || m->head.total == 0 ||
-      c->up_open >= RN_ATTACH_WINDOW)
+      !apps_may_send_item(c))
     return RN_ERR_CORRUPT;
   c->up_left = c->offered = m->head.total;
   c->up_open += c->is_stream ? c->offered : 0;

@@ -227,7 +227,7 @@ static void pass_item(struct apps *a, struct app_call *c, const struct up_msg *m
 
 /* An empty or a failed item. */
 static int on_bare_item(struct apps *a, struct app_call *c, const struct up_msg *m, bool failed) {
-  if (!c->is_stream || c->up_left > 0 || m->len > 0 || c->up_open >= RN_ATTACH_WINDOW)
+  if (!c->is_stream || c->up_left > 0 || m->len > 0 || !apps_may_send_item(c))
     return RN_ERR_CORRUPT;
   c->entry.has_spoken |= !failed;
   c->up_open += RN_ATTACH_BARE_ITEM;
@@ -247,7 +247,7 @@ static int on_item(struct apps *a, struct app_call *c, const struct up_msg *m) {
   if (m->len == 0)
     return m->head.total == 0 && c->app->takes_empty ? on_bare_item(a, c, m, false)
                                                      : RN_ERR_CORRUPT;
-  if (!c->is_stream || c->up_left > 0 || m->head.total < m->len || c->up_open >= RN_ATTACH_WINDOW)
+  if (!c->is_stream || c->up_left > 0 || m->head.total < m->len || !apps_may_send_item(c))
     return RN_ERR_CORRUPT;
   c->entry.has_spoken = true;
   c->up_open += m->head.total;
@@ -267,13 +267,15 @@ static int on_stream_end(struct apps *a, struct app_call *c, const struct up_msg
   return RN_OK;
 }
 
-static int on_taken(struct app_call *c, const struct up_msg *m) {
+static int on_taken(struct apps *a, struct app_call *c, const struct up_msg *m) {
   if (!c->is_stream || m->len > 0 || m->head.value > c->down_open)
     return RN_ERR_CORRUPT;
   c->down_open -= m->head.value;
+  if (c->app->in_flight == 1)
+    rn_window_taken(&c->app->window.down, c->app->window.wide, m->head.value, apps_now(a));
   if (c->rpc != NULL)
     rn_call_nudge(c->rpc);
-  if (c->is_refused && c->down_open < RN_ATTACH_WINDOW)
+  if (c->is_refused && apps_takes_item(a, c))
     apps_due(c);
   return RN_OK;
 }
@@ -306,7 +308,7 @@ static int take(struct apps *a, struct attached *app, uint16_t type, const struc
   case RN_UP_END:
     return on_stream_end(a, c, m);
   case RN_UP_TAKEN:
-    return on_taken(c, m);
+    return on_taken(a, c, m);
   case RN_UP_RETURN:
     return m->len == 0 ? apps_call_returned(a, c) : RN_ERR_CORRUPT;
   case RN_UP_GIVE_BACK:

@@ -53,7 +53,8 @@
  *
  *                                    <---  OCCUPY slots     the call takes more slots of its group
  *
- * RN_ATTACH_WINDOW limits the items of each direction.
+ * RN_ATTACH_WINDOW limits the items of each direction. From version 8 on, the lcore may widen that
+ * window, up to RN_ATTACH_WINDOW_MAX. It then sends more, or names the new size in WINDOW.
  *
  * The application ends each call, exactly once. If the bytes are longer than a piece
  * (rn_attach_piece), they come in several messages. The first one says how long the whole is, and
@@ -76,14 +77,15 @@
 
 /* Raise it with every change of this file that an application with an older library would not
  * understand. */
-#define RN_ATTACH_VERSION       7u
+#define RN_ATTACH_VERSION       8u
 #define RN_ATTACH_VERSION_LEAST 1u /* node and library still speak it */
 
 #define RN_ATTACH_LCORES_MAX 64U /* before version 7: 32 */
 /* Flow control of a streaming call, in each direction. Another item, of any length, may be sent
  * while fewer bytes than this are on their way: sent, but not yet reported by TAKEN or WINDOW. Each
  * side reports at the latest when it has taken half of the window. */
-#define RN_ATTACH_WINDOW 65536u
+#define RN_ATTACH_WINDOW     65536u
+#define RN_ATTACH_WINDOW_MAX 196608U
 /* Bytes that an empty ITEM or an ITEM_ERROR counts in the window: it has none, but takes room. */
 #define RN_ATTACH_BARE_ITEM 64u
 #define RN_ATTACH_ERROR_MAX 1000u /* bytes of an ERROR's text */
@@ -100,8 +102,10 @@ enum rn_attach_down {
   RN_DOWN_MORE,
   RN_DOWN_END, /* the caller sends no more items */
   RN_DOWN_CANCEL,
-  RN_DOWN_WINDOW, /* value: bytes of items that the caller has taken */
-  RN_DOWN_ROOM,   /* answers RN_UP_ROOM; call 0 */
+  /* value: bytes of items that the caller has taken; total: the window from now on, or 0 for
+   * RN_ATTACH_WINDOW */
+  RN_DOWN_WINDOW,
+  RN_DOWN_ROOM, /* answers RN_UP_ROOM; call 0 */
   RN_DOWN_CALL_WITH,
   RN_DOWN_OPEN_WITH,
   RN_DOWN_GRANT,

@@ -140,7 +140,7 @@ static int send_item(struct rpcnet_call *c, uint16_t type, const void *data, uin
     return RPCNET_CLOSED;
   int status = RPCNET_OK;
   pthread_mutex_lock(&l->lock);
-  const bool full = c->sent >= RN_ATTACH_WINDOW;
+  const bool full = c->sent >= (c->window != 0 ? c->window : RN_ATTACH_WINDOW);
   /* Only a handler that sends for long has to look ahead, and it must not cost each item. */
   const bool looks = full || (rn_link_in_turn(l) && rn_link_coarse_ns() != l->looked_ns);
   if (c->finished || c->cancelled || l->dead) {

@@ -109,12 +109,12 @@ struct rpcnet_call {
   uint64_t sent;          /* bytes of items that the node has not reported as taken */
   uint64_t refused;       /* bytes of items that were not sent because of given_up */
   const char *abort_text; /* why it is given up, with abort_code; NULL: see say_given_up */
+  uint32_t window;        /* by the last RN_DOWN_WINDOW; 0: none has come */
   uint8_t abort_code;
   bool given_up;          /* the program was told so: its answer may be incomplete */
   bool held_back;         /* rpcnet_call_send said RPCNET_AGAIN: `writable` is due */
   bool busy;              /* the worker's thread uses the call: do not free it */
   bool finished_in_turn;  /* by the worker's thread, in a handler or an event */
-  bool had_window;        /* RN_DOWN_WINDOW has come */
   _Atomic bool finished;  /* read by all */
   _Atomic bool cancelled; /* read by all */
 

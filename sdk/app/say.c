@@ -30,7 +30,7 @@ static bool needs_offer(const struct rpcnet_call *c, const struct rn_out *o) {
   if (o->begun || l->annex == NULL || (o->type != RN_UP_REPLY && o->type != RN_UP_ITEM))
     return false;
   /* A handler that blocks reads no GRANT. Its first window of progress must still go out. */
-  if (o->type == RN_UP_ITEM && !c->had_window && o->len < RN_ATTACH_WINDOW)
+  if (o->type == RN_UP_ITEM && c->window == 0 && o->len < RN_ATTACH_WINDOW)
     return false;
   const uint32_t most = atomic_load_explicit(
       rn_annex_unasked(l->annex, (size_t)(c->lcore - l->lcores)), memory_order_relaxed);

@@ -312,7 +312,7 @@ static bool more_down(struct rpcnet_call *c, const uint8_t *data, uint32_t len) 
 static bool first_down(struct rpcnet_call *c, const struct rn_attach_head *head,
                        const uint8_t *data, uint32_t len) {
   if (!c->streaming || c->gather != NULL || c->caller_ended || len > head->total ||
-      c->untaken >= RN_ATTACH_WINDOW)
+      c->untaken >= (c->link->version >= 8 ? RN_ATTACH_WINDOW_MAX : RN_ATTACH_WINDOW))
     return false;
   c->untaken += rn_attach_counted(head->total);
   if (len == head->total)
@@ -321,15 +321,15 @@ static bool first_down(struct rpcnet_call *c, const struct rn_attach_head *head,
   return c->gather != NULL;
 }
 
-static void window_down(struct rpcnet_call *c, uint64_t bytes) {
+static void window_down(struct rpcnet_call *c, uint64_t bytes, uint32_t window) {
   const struct rpcnet_stream_events *ev = &c->served->method->events;
   struct rn_link *l = c->link;
   pthread_mutex_lock(&l->lock);
   c->sent -= bytes < c->sent ? bytes : c->sent;
-  c->had_window = true;
+  c->window = window > RN_ATTACH_WINDOW ? window : RN_ATTACH_WINDOW;
   /* Wait until half of the window is free. Otherwise a caller that reads a little at a time would
    * wake the handler for each item. */
-  const bool ready = c->held_back && c->sent <= RN_ATTACH_WINDOW / 2;
+  const bool ready = c->held_back && c->sent <= c->window / 2;
   if (ready)
     c->held_back = false;
   pthread_mutex_unlock(&l->lock);
@@ -386,7 +386,7 @@ static bool message_down(struct rn_link *l, struct rn_lcore *lc, uint16_t type,
   if (!c->streaming)
     return false;
   if (type == RN_DOWN_WINDOW) {
-    window_down(c, head->value);
+    window_down(c, head->value, head->total);
     return true;
   }
   if (c->caller_ended || c->gather != NULL)

@@ -147,6 +147,28 @@ static void one_in_and_many_out_as_fast_as_the_caller_reads(void **state) {
   expect(f, RN_UP_END, "");
 }
 
+static void tell_window(struct fix *f, uint64_t bytes, uint32_t window) {
+  const struct rn_attach_head head = { .call = 9, .value = bytes, .total = window };
+  assert_true(node_say_raw(f->node, 1, RN_DOWN_WINDOW, &head, sizeof(head)));
+  assert_true(rpcnet_app_process(f->app, 0) >= 0);
+}
+
+static void the_node_widens_and_narrows_the_window(void **state) {
+  static const struct rpcnet_stream_events events = { RPCNET_SIZE(events), .open = send_more,
+                                                      .writable = send_more };
+  struct fix *f = *state;
+  sent = 0;
+  total = 100;
+  serve(f, &events);
+  rpcnet_app_process(f->app, 0);
+  tell_window(f, 70000, RN_ATTACH_WINDOW_MAX);
+  assert_int_equal(sent, 7 + 20);
+  tell_window(f, 150000, 0);
+  assert_int_equal(sent, 7 + 20); /* 50,000 bytes are more than half of the narrow window */
+  tell_window(f, 50000, 0);
+  assert_int_equal(sent, 7 + 20 + 7);
+}
+
 static int send_large(struct rpcnet_call *c, const void *item, size_t len) {
   (void)item;
   (void)len;
@@ -191,6 +213,22 @@ static void hold(struct rpcnet_call *c) { held = c; }
 static void count_end(struct rpcnet_call *c) {
   ends++;
   rpcnet_call_end(c);
+}
+
+static void a_wide_window_of_items_waits_for_the_handler(void **state) {
+  static const struct rpcnet_stream_events events = { RPCNET_SIZE(events), .open = hold,
+                                                      .item = take_when_ready };
+  static const char item[16384];
+  struct fix *f = *state;
+  ready = false;
+  accepted = 0;
+  serve(f, &events);
+  for (uint32_t i = 0; i < RN_ATTACH_WINDOW_MAX / sizeof(item); i++)
+    say(f, RN_DOWN_ITEM, 0, item, sizeof(item));
+  ready = true;
+  rpcnet_call_resume(held);
+  rpcnet_app_process(f->app, 0);
+  assert_int_equal(accepted, 12);
 }
 
 static void *resume_held(void *arg) {
@@ -356,6 +394,8 @@ int main(void) {
     CASE(items_go_both_ways),
     CASE(many_items_in_and_one_out),
     CASE(one_in_and_many_out_as_fast_as_the_caller_reads),
+    CASE(the_node_widens_and_narrows_the_window),
+    CASE(a_wide_window_of_items_waits_for_the_handler),
     CASE(an_item_may_be_longer_than_the_window),
     CASE(items_that_are_not_taken_come_again),
     CASE(a_call_is_resumed_while_the_node_ends),
