@@ -33,6 +33,7 @@
 #define TRIM_BYTES       (512u << 10) /* a connection that holds more has had a burst of calls */
 #define LOOKED_AT        8u
 #define AWAKE_BYTES      12288u /* buffers and pools that the next packets need */
+#define GROWTH_BYTES     4096U  /* what further calls add to that */
 #define BLOCK_HEAD_BYTES 16u    /* of conn_mem.c */
 
 enum kind {
@@ -398,6 +399,14 @@ static const uint8_t *unpack_part(const uint8_t *at, struct history *h, const st
   return at;
 }
 
+/* Connections that have just woken still grow. If a crowd took that room too, they would end. */
+static uint64_t room_for_the_woken(struct rn_quic *q) {
+  const uint64_t now_s = clock_ns(q) / NGTCP2_SECONDS;
+  q->woken = now_s - q->woken_s < 32 ? q->woken >> (now_s - q->woken_s) : 0;
+  q->woken_s = now_s;
+  return ngtcp2_min((uint64_t)q->woken * GROWTH_BYTES, q->heap_share->total / 16);
+}
+
 /* Asks the heap's share once for all memory that c needs when unpacked. With only a part of it, c
  * would have to end. A connection that is ending may always wake, because it frees everything at
  * once. */
@@ -406,8 +415,10 @@ static bool may_wake(struct rn_quic_conn *c) {
   for (uint32_t i = 0; i < c->packed->parts; i++)
     all += c->packed->words[i] * 8u + BLOCK_HEAD_BYTES;
   const bool ends = c->close_wanted || c->packed->ends_ns <= clock_ns(c->q);
-  if (c->server && !ends && !rn_share_may(c->q->heap_share, c->slot, all))
+  const uint64_t room = all + room_for_the_woken(c->q);
+  if (c->server && !ends && !rn_share_may(c->q->heap_share, c->slot, room))
     return false;
+  c->q->woken++;
   c->granted = all;
   return true;
 }

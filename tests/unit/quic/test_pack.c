@@ -218,6 +218,37 @@ static void without_memory_the_peer_has_to_repeat(void **state) {
   assert_int_equal(w->client.closed + w->server.closed, 0);
 }
 
+/* Each of them makes a series of calls, and the heap holds only half of them unpacked. */
+static void a_crowd_that_wakes_at_once_loses_no_connection(void **state) {
+  enum { CROWD = 230, ROUNDS = 20 };
+  static struct rn_quic_conn *conns[CROWD];
+  struct world *w = *state;
+  w->client.params.limits.conns = w->server.params.limits.conns = 250;
+  w->client.params.limits.heap_bytes = 64U << 20;
+  w->server.params.limits.heap_bytes = (size_t)(1152 + 12 * 250) << 10;
+  w->server.params.config.packs_if_short = true;
+  begin_idle(w, 0, 300000 * MS);
+  for (uint32_t i = 0; i < CROWD; i++) {
+    assert_int_equal(
+        rn_quic_connect(w->client.q, net_now(w->net), &w->path, "localhost", &conns[i]), RN_OK);
+    run_ms(w, 50, NULL);
+  }
+  run_ms(w, 3000, NULL);
+  assert_int_equal(w->server.ready, 1 + CROWD);
+  for (uint64_t round = 1; round <= ROUNDS; round++) {
+    for (uint32_t i = 0; i < CROWD; i++) {
+      w->client.conn = conns[i];
+      call(w, "call", 4);
+    }
+    run_ms(w, 20, NULL);
+    assert_int_equal(w->client.closed + w->server.closed, 0);
+  }
+  run_ms(w, 30000, NULL);
+  assert_true(rn_quic_stats(w->server.q)->drop_packed > 0);
+  assert_int_equal(w->client.closed + w->server.closed, 0);
+  assert_int_equal(w->client.bytes, 4 * CROWD * ROUNDS);
+}
+
 /* A peer chooses its connection IDs, so an ID may look like one of our pointers. If packing changed
  * such an ID, the peer would learn that memory address. */
 static void an_address_in_a_peers_number_is_noticed(void **state) {
@@ -252,6 +283,7 @@ int main(void) {
     PREPARED(it_can_be_described_and_closed),
     CONNECTED(connection_ids_carry_no_old_bytes_that_could_look_like_pointers),
     PREPARED(all_can_be_closed),
+    PREPARED(a_crowd_that_wakes_at_once_loses_no_connection),
     PREPARED(without_memory_the_peer_has_to_repeat),
     PREPARED(an_address_in_a_peers_number_is_noticed),
   };
