@@ -108,7 +108,7 @@ static const char *parse_addr(const char *text, size_t len, bool may_loop, struc
   if (a.port != 0 || bracket)
     return "an address without a port is wanted";
   if (!may_loop && rn_addr_is_loopback(&a))
-    return "a loopback address";
+    return "a loopback address is not allowed";
   *out = a;
   return NULL;
 }
