@@ -212,6 +212,43 @@ async def the_log_shows_each_call_as_text(scene):
 
 
 @case
+async def the_fast_path_hides_no_call(scene):
+    """With it and without it, each node has the same lines in its log, the same spans and the same counts."""
+    nodes = scene.director, scene.worker
+    calls = [("fail" if i % 5 == 4 else "echo", b"x" * (i + 1), os.urandom(16)) for i in range(40)]
+    wanted = [(method, "OK" if method == "echo" else "UNKNOWN", len(params)) for method, params, _ in calls]
+
+    def counts(node):
+        node.await_counters()
+        rows = [row for row in node.ask("methods")["methods"] if row["name"] in ("echo", "fail")]
+        return sum(row["calls"] for row in rows), sum(row["errors"] for row in rows), node.total("quic", "fast_datagrams")
+
+    for is_fast in False, True:
+        for node in nodes:
+            node.configure(quic={"fast_paths": is_fast})
+            node.ctl("reload")
+        alice, before = await scene.connect("alice"), [await asyncio.to_thread(counts, node) for node in nodes]
+        async with Log(scene.director, "--json") as upper, Log(scene.worker, "--json") as lower:
+            for method, params, trace_id in calls:
+                await call_with(alice, sampled(bytes([is_fast]) + trace_id[1:]), method, params)
+            for log in upper, lower:
+                lines = await log.calls(len(calls))
+                check(sorted((line["method"], line["code"], line["request_bytes"]) for line in lines) == sorted(wanted), lines)
+        for node, was in zip(nodes, before, strict=True):
+            for (_, _, trace_id), (method, code, _) in zip(calls, wanted, strict=True):
+                span = await scene.span_of(node, bytes([is_fast]) + trace_id[1:])
+                check(span.name == method and code in attributes(span).values(), span)
+
+            def grown(node=node, was=was):
+                return [new - old for new, old in zip(counts(node), was, strict=True)]
+
+            await soon(lambda: grown()[:2] == [40, 8], grown)
+            fast = (await asyncio.to_thread(grown))[2]
+            check(fast >= len(calls) if is_fast else fast == 0, f"{node.name}: {fast} datagrams took the fast path")
+        alice.close()
+
+
+@case
 async def a_worker_judges_the_first_caller(scene):
     numbers = bytes(16)
     alice, bob, direct = await scene.connect("alice"), await scene.connect("bob"), await scene.connect("alice", scene.worker)
