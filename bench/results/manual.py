@@ -32,7 +32,7 @@ def shortfalls(r: Results) -> str:
 - {link("An attached server", "An attached gRPC server")} costs {r.factor(ATTACHED)} the CPU time of tuned HAProxy.
 - {link("The gateway")} answers {r.factor(GATEWAY_LARGE)} as many calls of 100 KB per CPU second as a server of gRPC C++, and {r.factor(GATEWAY_LONE)} as many lone calls.
 - A node makes {r.factor(HANDSHAKES)} as many {link("Handshakes", "handshakes")} per CPU second as the Rust crate's server.
-- A started node takes {r.factor(STARTED)} the {link("Memory", "memory")} of that server.
+- A started node takes {r.factor(STARTED)} the {link("Memory", "memory")} of that server. An idle connection takes more too, until the node [packs it](#the-memory-of-a-connection).
 - On {link("Long and lossy links", "a lossy link")}, a stream with BBR reaches {r.factor(LOSSY)} the goodput of gRPC with BBR. With the default, CUBIC, it reaches {r.factor(LOSSY._replace(who="node"))}.
 - With {full("One slow worker", "one slow worker")} and `round_robin`, a director answers {r.factor(SLOW_WORKER)} as many calls as the crate's clients get by calling workers directly.
 
@@ -214,7 +214,7 @@ def handshakes(r: Results) -> str:
 
 
 def memory(r: Results) -> str:
-    rows = r.table(STARTED, Row("Each further idle connection, once it is packed", "Memory", "further idle connection", MEMORY.key),
+    rows = r.table(STARTED, Row("Each further idle connection, while the heap is short", "Memory", "further idle connection", MEMORY.key),
                    Row("Each of 1,000 busy connections, with the fixed costs of that load", "Many clients", "1,000", MEMORY.key, peers=CRATE))
     further = further_busy_bytes(r.run)
     return f"""## Memory

@@ -126,6 +126,15 @@ def driver_advice(run: Run) -> str:
 """
 
 
+def bypass_gain(run: Run) -> str:
+    """A paragraph of the README."""
+    small, kilo, large = (gain(run, "drivers", name, "frontend", "udp") for name in DRIVER_CASES)
+    if not (small and kilo and large):
+        return ""
+    return (f"With the kernel bypassed on virtio, an lcore answers {times(small.median)} as many small calls in a busy second as on kernel sockets. "
+            f"The gain is {times(kilo.median)} at 1 KB, and {times(large.median)} at 100 KB ({link('Drivers', 'drivers', 'docs/benchmarks.md')}).\n\n")
+
+
 def report(run: Run) -> str:
     """What bench/packet-rate prints."""
     full = [section(table) for table in tables(run) if table.cases]

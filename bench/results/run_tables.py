@@ -93,7 +93,7 @@ def direct_tables(run: Run) -> list[Table]:
               (PER_CPU, PER_BUSY, WALL_RATE, P50, P99, MEMORY, Quantity("heap_bytes_each", "heap of a connection", octets), CLIENT_BUSY), peers={**CRATE, "s2n-quic": "s2n-quic"}),
         table(run, "handshakes", "Handshakes", "The client opens and closes connections, each with a full TLS handshake.", "at a time", CLOSED_LOOP, peers=CRATE),
         table(run, "memory", "Memory", "The proportional set size of all server processes: after the start, and for each further idle connection. "
-              "That is the slope between a server with 1,000 and one with 3,000, so it has no fixed costs. Each round has its own pair of servers, "
+              "That is the slope between a server with 1,000 and one with 3,000, so it has no fixed costs. The heap of a node is short. Each round has its own pair of servers, "
               "and takes the mean over the 10 s between two keep-alives.", "state", (MEMORY,), peers=CRATE,
               cases={case: ways for case, ways in cases_of(run, "memory").items() if case != "idle connection"}),
     ]

@@ -2,6 +2,7 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
+import packet_tables
 import table_page
 from figures import Figure, count, markdown, spread
 from layout import BETTER, WORSE, cell, listed, verdict
@@ -155,5 +156,5 @@ def headline(run: Run) -> str:
 The figures are [medians](docs/benchmarks.md#method) from a virtual machine with {results.machines()}, and the range of the rounds is in parentheses. \
 The CPU time of all processes that serve a call counts. A ratio is rpcnet's figure divided by the peer's within each round, and it depends on the machine. {AT_SATURATION}
 
-{latency_plot(run, "docs/")}
+{packet_tables.bypass_gain(packet_tables.stored())}{latency_plot(run, "docs/")}
 """

@@ -28,12 +28,13 @@ class Note(NamedTuple):
 
 NOTES = (
     Note("Many calls in flight to an application", ("bench/packet-rate --only virtio Application, 32 B, 64",),
-         "One client's calls share packets and stay in the cache, so the fast path saves little. The node's instructions are spread evenly over the stream, the call's record, "
-         "its admission and the ring. Shorter steps there took 14 % of them. Node and application share a core, which makes the rounds vary widely."),
+         "One client's calls share packets and stay in the cache, so the fast path saves little. Waking the application, once for each 64 calls, takes a quarter of the time. "
+         "The rest is spread evenly over the packet, the stream, the call's record, its admission, the ring and the library: no function has more than 6 %. "
+         "Shorter steps there saved 14 % of the node's instructions, and huge pages nothing. A second, smaller record for such calls was not built. "
+         "Node and application share a core, which makes the rounds vary widely."),
     Note("Long streams of an application", ("bench/packet-rate --only virtio Stream ",),
-         "A quarter of the time is the kernel's, which switches between node and application about once for each item. Copies into and out of the ring take a seventh. "
-         "There is less than one acknowledgement for each item, so fewer of them cannot pay. The lever is the window between node and application, which is 64 KiB. "
-         "Both sides enforce it, so a wider one needs a new version of their protocol."),
+         "The cipher, the copies into and out of the ring, and waking the application take most of the time. A wider window makes these wakes rarer. "
+         "There is less than one acknowledgement for each item, so fewer of them cannot pay."),
     Note("Gateway with a slow client", tuple(f"bench/run --only gateway gateway{tick}, node and a C service, 64 small calls at a time from the client" for tick in ("", " with --tick 1ms")),
          "The client of gRPC C++ takes more time for a call than the servers, so its calls arrive a few at a time. Each such group wakes gateway, node and service in turn, "
          "which costs about as much as a lone call. The kernel then takes the largest share of the servers' time. "

@@ -22,6 +22,7 @@ KEEP_ALIVE_S = 10  # of rpcnet-bench
 BUSY_S = 3  # until all calls are in flight
 NODE_TICK = "200us"
 GUIDE_PER_S = 172_000  # what the guide of the published crate promises
+SHORT_HEAP_KIB = 16  # for each idle connection: about the least that a node accepts
 PAIRS_AT_ONCE = 5  # of servers with idle connections, which then take 20,000 of the client's UDP ports
 SIZES = (32, 1000, 10_000, 100_000, 1_000_000)
 
@@ -353,12 +354,17 @@ def under(b, servers, load, connections=None):
         return found
 
 
+def short_heap(count):
+    """The settings with which a node has to pack most of this many idle connections."""
+    return {"limits": {"connections": count + count // 5, "connection_heap": f"{SHORT_HEAP_KIB * count}KiB"}}
+
+
 def idle_slope(b, kind, few, many):
     """The way that measures a further idle connection, without fixed costs. Each round has its own pair of new servers,
     with few and with many connections. Waiting takes most of the time, so the pairs of several rounds run at once."""
     pairs = [(f"{kind.name}, {i}, few", f"{kind.name}, {i}, many") for i in range(min(b.options.rounds, PAIRS_AT_ONCE))]
     counts = {name: count for pair in pairs for name, count in zip(pair, (few, many), strict=True)}
-    kinds, slopes = [variant(kind, name=name) for name in counts], []
+    kinds, slopes = [variant(kind, name=name, sections=short_heap(count)) for name, count in counts.items()], []
 
     def one():
         if not slopes:
