@@ -316,7 +316,7 @@ struct rn_quic {
   uint64_t prefix_sums[RN_QUIC_PREFIXES]; /* room.c: what each prefix holds of a pool */
   struct rn_list opening; /* accepted connections in their handshake, oldest first */
   uint32_t hand;          /* admit.c: clock hand, the next slot to check for an unused connection */
-  uint32_t woken;         /* pack.c: connections unpacked lately; halved each second */
+  uint32_t woken;         /* pack.c: unpacked lately, less those packed; halved each second */
   uint64_t woken_s;       /* when it was last halved */
   uint32_t pack_hand;     /* pack.c: clock hand, the next slot to check for packing */
   struct rn_cidmap *initials;     /* (client DCID, client address) -> slot, or INITIAL_QUEUED */

@@ -33,7 +33,7 @@
 #define TRIM_BYTES       (512u << 10) /* a connection that holds more has had a burst of calls */
 #define LOOKED_AT        8u
 #define AWAKE_BYTES      12288u /* buffers and pools that the next packets need */
-#define GROWTH_BYTES     4096U  /* what further calls add to that */
+#define GROWTH_BYTES     8192U  /* what further calls add to that */
 #define BLOCK_HEAD_BYTES 16u    /* of conn_mem.c */
 
 enum kind {
@@ -344,6 +344,7 @@ static bool replace(struct rn_quic_conn *c, const struct packer *k) {
   c->granted = 0;
   c->has_small_calls = false;
   c->q->stats.packed++;
+  c->q->woken -= c->q->woken > 0;
   return true;
 }
 
@@ -399,12 +400,16 @@ static const uint8_t *unpack_part(const uint8_t *at, struct history *h, const st
   return at;
 }
 
-/* Connections that have just woken still grow. If a crowd took that room too, they would end. */
-static uint64_t room_for_the_woken(struct rn_quic *q) {
+/* Connections that have just woken still grow. If a crowd took that room too, they would end. The
+ * share is not asked, because it would end another connection to make that room. */
+static bool leaves_room_to_grow(struct rn_quic *q, uint32_t bytes) {
+  const struct rn_share *s = q->heap_share;
   const uint64_t now_s = clock_ns(q) / NGTCP2_SECONDS;
   q->woken = now_s - q->woken_s < 32 ? q->woken >> (now_s - q->woken_s) : 0;
   q->woken_s = now_s;
-  return ngtcp2_min((uint64_t)q->woken * GROWTH_BYTES, q->heap_share->total / 16);
+  const uint64_t room = ngtcp2_min((uint64_t)q->woken * GROWTH_BYTES, s->total / 8);
+  const uint64_t most = bytes + GROWTH_BYTES <= s->small ? s->total : s->open;
+  return room == 0 || s->used + bytes + room <= most;
 }
 
 /* Asks the heap's share once for all memory that c needs when unpacked. With only a part of it, c
@@ -415,8 +420,8 @@ static bool may_wake(struct rn_quic_conn *c) {
   for (uint32_t i = 0; i < c->packed->parts; i++)
     all += c->packed->words[i] * 8u + BLOCK_HEAD_BYTES;
   const bool ends = c->close_wanted || c->packed->ends_ns <= clock_ns(c->q);
-  const uint64_t room = all + room_for_the_woken(c->q);
-  if (c->server && !ends && !rn_share_may(c->q->heap_share, c->slot, room))
+  if (c->server && !ends &&
+      !(rn_share_may(c->q->heap_share, c->slot, all) && leaves_room_to_grow(c->q, all)))
     return false;
   c->q->woken++;
   c->granted = all;

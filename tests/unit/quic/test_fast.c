@@ -209,7 +209,6 @@ TEST(a_gap_is_acknowledged_at_once) {
   }
 }
 
-/* RFC 9000 sections 13.2.1 and 13.4.1; RFC 9002 section 7.1. */
 /* s2n-quic skips a number every few packets, and a director's response comes after its ACK. */
 TEST(gaps_that_only_lone_acks_report_do_not_end_the_stay) {
   prepare(FAST);
@@ -230,6 +229,7 @@ TEST(gaps_that_only_lone_acks_report_do_not_end_the_stay) {
   world_end(&w);
 }
 
+/* RFC 9000 sections 13.2.1 and 13.4.1; RFC 9002 section 7.1. */
 TEST(a_ce_mark_is_reported_at_once_and_narrows_the_window) {
   EACH_PATH(path) {
     prepare(path);

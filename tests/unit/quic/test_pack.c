@@ -249,6 +249,25 @@ static void a_crowd_that_wakes_at_once_loses_no_connection(void **state) {
   assert_int_equal(w->client.bytes, 4 * CROWD * ROUNDS);
 }
 
+static void room_to_grow_is_not_made_by_ending_another_connection(void **state) {
+  struct world *w = *state;
+  begin_idle(w, 0, 30000 * MS);
+  must_be_packed(w);
+  struct rn_quic *q = w->server.q;
+  struct rn_share *s = q->heap_share;
+  s->free = s->small = 1;
+  s->open = s->total / 8;
+  q->woken = UINT32_MAX;
+  q->woken_s = rn_quic_now(q) / (1000 * MS);
+  call(w, "call", 4);
+  run_ms(w, 100, NULL);
+  assert_true(rn_quic_stats(q)->drop_packed > 0);
+  assert_int_equal(s->refused, 0);
+  s->open = s->total;
+  run_ms(w, 3000, NULL);
+  assert_int_equal(w->client.bytes, 4);
+}
+
 /* A peer chooses its connection IDs, so an ID may look like one of our pointers. If packing changed
  * such an ID, the peer would learn that memory address. */
 static void an_address_in_a_peers_number_is_noticed(void **state) {
@@ -284,6 +303,7 @@ int main(void) {
     CONNECTED(connection_ids_carry_no_old_bytes_that_could_look_like_pointers),
     PREPARED(all_can_be_closed),
     PREPARED(a_crowd_that_wakes_at_once_loses_no_connection),
+    PREPARED(room_to_grow_is_not_made_by_ending_another_connection),
     PREPARED(without_memory_the_peer_has_to_repeat),
     PREPARED(an_address_in_a_peers_number_is_noticed),
   };
