@@ -349,14 +349,15 @@ static void ring_bells(struct apps *a) {
   }
 }
 
-/* While a stream with a wide window keeps the lcore busy, one wake serves several turns. */
+/* While a stream with a wide window keeps the lcore busy, one wake serves several turns. With
+ * lcores.tick, the next turn could be a whole tick away. */
 static bool bell_can_wait(const struct apps *a, struct attached *app) {
   const uint64_t now = apps_now(a);
   const uint64_t since = app->window.unrung_ns != 0 ? app->window.unrung_ns : now;
   const bool waits =
       ((app->window.has_moved && apps_is_wide(a, app, &app->window.down)) ||
        (apps_is_wide(a, app, &app->window.up) && rn_quic_tx_pending(a->env->quic))) &&
-      now - since < BELL_WAIT_NS;
+      now - since < BELL_WAIT_NS && a->env->topo->config.lcores.tick_ns == 0;
   app->window.has_moved = false;
   app->window.unrung_ns = waits ? since : 0;
   return waits;

@@ -19,7 +19,8 @@ struct rn_window_pace {
   uint64_t bytes; /* taken since then */
 };
 
-/* The wide window for rings of this size. It leaves a quarter of a ring to new calls. */
+/* The wide window for rings of this size, which leaves a quarter of a ring to new calls. The
+ * smallest rings have no room for one, and get the usual window. */
 static inline uint32_t rn_window_wide(uint64_t ring_bytes) {
   const uint64_t bytes = ring_bytes / 4 * 3;
   if (bytes < RN_ATTACH_WINDOW)

@@ -167,6 +167,25 @@ static void the_same_holds_for_a_handler_that_sends(void **state) {
   assert_int_equal(stats().corrupt, 0);
 }
 
+/* It has not read yet that its window has narrowed, and the client has stopped reading. */
+static void an_application_may_still_fill_a_window_that_has_narrowed(void **state) {
+  (void)state;
+  attach(RN_ATTACH_VERSION, 200 * US, true);
+  flow(30);
+  w->server_host->link.loss = w->client_host->link.loss = 1;
+  struct app_call *c = RN_LIST_ENTRY(module->apps[0].calls.next, struct app_call, node);
+  for (uint32_t i = 0; i < 100000 && c->up_open < WIDE; i++)
+    step();
+  c->is_wide = false;
+  c->up_open -= ITEM_BYTES;
+  assert_true(c->up_open >= RN_ATTACH_WINDOW);
+  assert_int_equal(send_up(), RN_OK);
+  (void)rn_modules_turn(&modules);
+  assert_int_equal(stats().corrupt, 0);
+  w->server_host->link.loss = w->client_host->link.loss = 0;
+  turns(2000);
+}
+
 static void an_application_that_exceeds_a_wide_window_is_ended(void **state) {
   (void)state;
   attach(RN_ATTACH_VERSION, 200 * US, true);
@@ -194,6 +213,14 @@ static void one_wake_serves_several_items_of_a_quick_stream(void **state) {
   assert_in_range(s.unrung_most_ns, STEP_NS, 50 * US);
 }
 
+static void with_a_tick_each_item_wakes_at_once(void **state) {
+  (void)state;
+  topo.config.lcores.tick_ns = 200 * US;
+  attach(RN_ATTACH_VERSION, 0, false);
+  flow(30);
+  assert_int_equal(s.unrung_most_ns, 0);
+}
+
 static void an_item_of_a_slow_stream_wakes_at_once(void **state) {
   (void)state;
   attach(RN_ATTACH_VERSION, 0, false);
@@ -210,8 +237,10 @@ int main(void) {
     T(a_second_call_keeps_the_windows_narrow),
     T(an_older_library_keeps_its_window),
     T(the_same_holds_for_a_handler_that_sends),
+    T(an_application_may_still_fill_a_window_that_has_narrowed),
     T(an_application_that_exceeds_a_wide_window_is_ended),
     T(one_wake_serves_several_items_of_a_quick_stream),
+    T(with_a_tick_each_item_wakes_at_once),
     T(an_item_of_a_slow_stream_wakes_at_once),
   };
   return cmocka_run_group_tests(tests, NULL, NULL);
