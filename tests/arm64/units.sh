@@ -14,7 +14,7 @@ obstacle() {
   bpf_filter | dataplane_af_packet) echo 'qemu-user has neither BPF nor packet rings' ;;
   *_races) echo 'ThreadSanitizer runs it on x86-64' ;;
   client_*) echo 'it has timeouts of 100 ms on the real clock; see client.sh' ;;
-  app_examples | bench_run | sim_rpc_replay | tools_gen | tools_rpcnetctl) echo 'it starts other programs' ;;
+  app_examples | bench_run | sim_rpc_replay | tools_compatible | tools_gen | tools_rpcnetctl) echo 'it starts other programs' ;;
   released_abi) echo 'the recorded releases are for x86-64' ;;
   esac
 }

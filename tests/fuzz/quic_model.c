@@ -237,6 +237,7 @@ struct rn_wheel *rn_quic_wheel(const struct rn_quic *q) {
   return (struct rn_wheel *)(uintptr_t)&q->wheel;
 }
 uint64_t rn_quic_now(const struct rn_quic *q) { return rn_wheel_now(&q->wheel); }
+bool rn_quic_tx_pending(const struct rn_quic *q) { return (void)q, false; }
 
 bool rn_quic_conn_has_blocks(const struct rn_quic_conn *c) { return c->blocks; }
 bool rn_quic_conn_has_marks(const struct rn_quic_conn *c) { return c->blocks; }

@@ -157,11 +157,11 @@ static void invalid_messages_end_the_connection_with_a_reason(void **state) {
   ask(fd, RN_ATTACH_SERVE, 0, "greet"); /* before HELLO */
   refused(fd, "out of order");
   expect_end(fd);
-  struct rn_attach_msg old = { .type = RN_ATTACH_HELLO, .version = 9, .version_least = 8 };
+  struct rn_attach_msg old = { .type = RN_ATTACH_HELLO, .version = 99, .version_least = 98 };
   fd = dial();
   assert_int_equal(rn_sys_send(fd, &old, sizeof(old), NULL, 0), RN_OK);
   turn();
-  refused(fd, "versions 8 to 9");
+  refused(fd, "versions 98 to 99");
   expect_end(fd);
   assert_int_equal(t.f.node.stats.apps, 0);
   assert_int_equal(t.f.node.stats.apps_refused, 4);
