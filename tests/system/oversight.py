@@ -220,7 +220,9 @@ async def the_fast_path_hides_no_call(scene):
 
     def counts(node):
         node.await_counters()
-        rows = [row for row in node.ask("methods")["methods"] if row["name"] in ("echo", "fail")]
+        now_ms = 1000 * time.time()
+        until(lambda: node.ask("status")["sampled_unix_ms"] > now_ms, PATIENCE_S, "a new sample")
+        rows = [row for row in node.ask("methods")["methods"] if row["name"] in ("ech*", "echo", "fail")]
         return sum(row["calls"] for row in rows), sum(row["errors"] for row in rows), node.total("quic", "fast_datagrams")
 
     for is_fast in False, True:
