@@ -27,6 +27,9 @@ class Note(NamedTuple):
 
 
 NOTES = (
+    Note("Forwarded small calls", ("bench/packet-rate --only memory Forwarded, 32 B, 1,000",),
+         "The profile is flat. Receiving a packet, which waits for the connection's state, takes a seventh of the time, and no other function has more than 3 %. "
+         "A forwarded call still has two streams, a record and a timer. The remaining lever is one small record in their place, which was not built."),
     Note("Many calls in flight to an application", ("bench/packet-rate --only virtio Application, 32 B, 64",),
          "One client's calls share packets and stay in the cache, so the fast path saves little. Waking the application, once for each 64 calls, takes a quarter of the time. "
          "The rest is spread evenly over the packet, the stream, the call's record, its admission, the ring and the library: no function has more than 6 %. "
