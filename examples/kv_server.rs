@@ -1,5 +1,5 @@
 //! Serves kv.rpc.rs behind a node, with a code and the fields of each error. docs/guide/rust.md explains it.
-use futures::{stream, StreamExt};
+use futures::{StreamExt, stream};
 use rpcnet_app::{Code, RpcConfig, RpcError, RpcServer};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -76,11 +76,7 @@ fn scan(ScanRequest { prefix, limit }: ScanRequest) -> Vec<Result<Entry, KvError
     let matching = entries.range(prefix.clone()..).take_while(|(key, _)| key.starts_with(&prefix));
     let most = if limit == 0 { usize::MAX } else { limit as usize };
     let found: Vec<_> = matching.take(most).map(|(_, entry)| Ok(entry.clone())).collect();
-    if found.is_empty() {
-        vec![Err(KvError::NotFound(prefix))]
-    } else {
-        found
-    }
+    if found.is_empty() { vec![Err(KvError::NotFound(prefix))] } else { found }
 }
 
 /// Answers one item of Kv.scan. A request that cannot be decoded ends the stream.

@@ -1,4 +1,4 @@
-# Hosted CI. Each job calls tools/test, which sets up all that it needs in Docker.
+# Hosted CI. Each job calls tools/test, which sets up all that it needs in Docker, except Rust.
 name: test
 
 on:
@@ -13,6 +13,9 @@ on:
         description: Run the suite long, and not the nightly jobs
         type: boolean
         default: false
+
+env:
+  RUSTUP_TOOLCHAIN: '1.100' # tools/in-env gives it to the containers
 
 permissions:
   contents: read
@@ -33,6 +36,7 @@ jobs:
         with:
           fetch-depth: 0 # the check of tests/tidy/old_files.txt reads the history
           persist-credentials: false
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - run: tools/test unit sim fuzz tidy
         timeout-minutes: 60
       - if: failure()
@@ -53,6 +57,7 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - run: .ci/run
         timeout-minutes: 90
       - if: failure()
@@ -72,6 +77,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - run: tools/test coverage
         timeout-minutes: 90
       - if: ${{ !cancelled() }}
@@ -93,6 +99,7 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - run: tools/test long
         timeout-minutes: 350
       - if: failure()

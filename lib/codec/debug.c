@@ -26,7 +26,7 @@ static bool is_escaped(uint32_t c) {
   return escaped[low].first <= c;
 }
 
-static void put_char(struct rn_out *out, uint32_t c, char quote) {
+void rn_out_debug_char(struct rn_out *out, uint32_t c, char quote) {
   const char letter = c == '\0' ? '0' : c == '\t' ? 't' : c == '\r' ? 'r' : c == '\n' ? 'n' : '\0';
   char text[16];
   if (letter != '\0' || c == '\\' || c == (uint32_t)quote) {
@@ -45,7 +45,7 @@ static void put_string(struct rn_out *out, struct rn_items s) {
   for (size_t at = 0; at < s.len;) {
     uint32_t c = 0xfffd; /* stands for a byte that is not UTF-8 */
     const size_t bytes = rn_text_char(s.items + at, s.len - at, &c);
-    put_char(out, c, '"');
+    rn_out_debug_char(out, c, '"');
     at += bytes > 0 ? bytes : 1;
   }
   rn_out_char(out, '"');
@@ -168,7 +168,7 @@ static void put(struct rn_out *out, const struct rpcnet_type *type, const uint8_
     break;
   case RPCNET_KIND_CHAR:
     rn_out_char(out, '\'');
-    put_char(out, *(const uint32_t *)value, '\'');
+    rn_out_debug_char(out, *(const uint32_t *)value, '\'');
     rn_out_char(out, '\'');
     break;
   case RPCNET_KIND_STRING:

@@ -276,12 +276,27 @@ static void decode(struct rpcnet_reader *r, const struct rpcnet_type *type, void
     rpcnet_reader_fail(r, "the text is no value of the type");
 }
 
+/* Each version of Rust escapes the characters that its version of Unicode lacks. */
+static bool is_same_text(struct reading *a, struct reading *b) {
+  while (left(a) > 0 && left(b) > 0) {
+    uint32_t ours = 0, theirs = 0;
+    if (*a->s.at == *b->s.at)
+      a->s.at++, b->s.at++;
+    else if (!get_char(a, &ours) || !get_char(b, &theirs) || ours != theirs || ours < 0x80)
+      return false;
+  }
+  return left(a) == 0 && left(b) == 0;
+}
+
 void *rn_debug_read(const struct rpcnet_type *type, const char *text, size_t len) {
   static const struct rpcnet_codec debug_text = { .decode = decode, .memory_per_byte = 8 };
   char again[TEXT_BYTES_MAX];
   void *value = len < sizeof(again) ? rpcnet_decode(&debug_text, type, text, len, NULL) : NULL;
-  if (value != NULL && rpcnet_format(type, value, again, sizeof(again)) == len &&
-      memcmp(again, text, len) == 0)
+  const size_t again_len =
+      value != NULL ? rpcnet_format(type, value, again, sizeof(again)) : sizeof(again);
+  if (again_len < sizeof(again) &&
+      is_same_text(&(struct reading){ .s = { again, again + again_len } },
+                   &(struct reading){ .s = { text, text + len } }))
     return value;
   free(value);
   return NULL;

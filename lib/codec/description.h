@@ -54,5 +54,5 @@ const char *rn_description_rust_name(const struct rpcnet_type *type);
 
 /* debug_read.c: reads the text that {:?} gives for a value, as in the error of a typed method.
  * Returns the value, for free(). NULL: rpcnet_format gives this text for no value that was found,
- * for example because it was cut. */
+ * for example because it was cut. Characters beyond ASCII may be escaped or not. */
 void *rn_debug_read(const struct rpcnet_type *type, const char *text, size_t len);

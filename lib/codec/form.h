@@ -70,6 +70,8 @@ void rn_form_bincode(struct rn_out *out, const struct rpcnet_type *type, const v
 /* Writes a number in base 10 or 16, filled up with zeros to `width` digits (20 at most). */
 void rn_out_digits(struct rn_out *out, uint64_t v, unsigned int base, unsigned int width);
 
+/* Writes a character as {:?} does within these quotes. */
+void rn_out_debug_char(struct rn_out *out, uint32_t c, char quote);
 /* Takes `word` if it comes next. */
 bool rn_scan_word(struct rn_scan *s, const char *word);
 

@@ -1,37 +1,48 @@
 /* lib/codec/form_bytes.c: types that serde writes as bytes: Bytes, CString and Uuid. */
 #include "codec/form.h"
+#include "util/text.h"
 
 #define BYTES RN_SHAPE(BYTES, struct rpcnet_bytes, .binary = true)
 
 /* ---- Bytes and CString ---- */
 
 /* Each character of `special` becomes a backslash and the character at its place in `letters`. */
-static void put_quoted(struct rn_out *out, const struct rpcnet_bytes *v, const char *special,
-                       const char *letters) {
-  rn_out_char(out, '"');
-  for (size_t i = 0; i < v->len; i++) {
-    const uint8_t c = v->data[i];
-    const char *found = memchr(special, c, strlen(letters));
-    if (found != NULL) {
-      rn_out_char(out, '\\');
-      rn_out_char(out, letters[found - special]);
-    } else if (c >= ' ' && c <= '~') {
-      rn_out_char(out, (char)c);
-    } else {
-      rn_out_text(out, "\\x");
-      rn_out_digits(out, c, 16, 2);
-    }
+static void put_byte(struct rn_out *out, uint8_t c, const char *special, const char *letters) {
+  const char *found = memchr(special, c, strlen(letters));
+  if (found != NULL) {
+    rn_out_char(out, '\\');
+    rn_out_char(out, letters[found - special]);
+  } else if (c >= ' ' && c <= '~') {
+    rn_out_char(out, (char)c);
+  } else {
+    rn_out_text(out, "\\x");
+    rn_out_digits(out, c, 16, 2);
   }
-  rn_out_char(out, '"');
 }
 
 static void debug_bytes(struct rn_out *out, const void *value) {
-  rn_out_char(out, 'b');
-  put_quoted(out, value, "\n\r\t\\\"\0", "nrt\\\"0");
+  const struct rpcnet_bytes *v = value;
+  rn_out_text(out, "b\"");
+  for (size_t i = 0; i < v->len; i++)
+    put_byte(out, v->data[i], "\n\r\t\\\"\0", "nrt\\\"0");
+  rn_out_char(out, '"');
 }
 
+/* UTF-8 beyond ASCII is written as in a String, and all else byte by byte. */
 static void debug_c_string(struct rn_out *out, const void *value) {
-  put_quoted(out, value, "\n\r\t\\\"'", "nrt\\\"'");
+  const struct rpcnet_bytes *v = value;
+  rn_out_char(out, '"');
+  for (size_t at = 0; at < v->len;) {
+    uint32_t c;
+    const size_t bytes = rn_text_char(v->data + at, v->len - at, &c);
+    if (bytes > 1) {
+      rn_out_debug_char(out, c, '"');
+      at += bytes;
+    } else {
+      put_byte(out, v->data[at++], "\n\r\t\\\"'", "nrt\\\"'");
+    }
+  }
+  rn_out_char(out, '"');
 }
 
 static const char *wrong_c_string(const void *value) {

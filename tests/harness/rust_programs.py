@@ -3,26 +3,23 @@ has made, and the build's librpcnet-app, so each takes seconds. A program is kep
 
 import fcntl
 import hashlib
-import json
 import shutil
 from functools import partial
 from pathlib import Path
 
 from entry import ROOT
 from nodes import BUILD, run
-from toolchain import Crate
+from toolchain import Crate, artifacts, crate_options
 
 KEPT = ROOT / "build/rust-programs"
-OPTIONS = ["--edition=2021", "-Cstrip=debuginfo", "-Dwarnings"]
+OPTIONS = ["--edition=2024", "-Cstrip=debuginfo", "-Dwarnings"]
 
 
 def libraries(*names, optimised=False):
-    """The options of rustc for these crates. Some are also built for the compiler's own use, without optimisation.
+    """The options of rustc for these crates.
     optimised: those of `tests/interop/run --optimised`, which the benchmarks build for their peer."""
     target = ROOT / ("build/interop-optimised" if optimised else "build/interop-target")
-    made = [m for m in map(json.loads, (target / "artifacts.json").read_text(encoding="utf-8").splitlines()) if m["reason"] == "compiler-artifact"]
-    files = {m["target"]["name"]: m["filenames"][0] for m in sorted(made, key=lambda m: m["profile"]["opt_level"]) if m["target"]["name"] in names}
-    return [f"-Ldependency={target}/release/deps", *(f"--extern={name}={files[name]}" for name in names)]
+    return crate_options(artifacts((target / "artifacts.json").read_text(encoding="utf-8")), names)
 
 
 def kept(name, command, inputs, prepare=lambda _: None):

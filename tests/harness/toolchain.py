@@ -12,7 +12,7 @@ from entry import ROOT
 from nodes import BUILD, run
 
 WARNINGS = ["-std=c17", "-Wall", "-Wextra", "-Wpedantic", "-Wconversion", "-Wshadow", "-Wmissing-prototypes", "-Werror"]
-RUST_OPTIONS = ["--edition=2021", "--cap-lints=allow", "-Cstrip=debuginfo"]
+RUST_OPTIONS = ["--edition=2024", "--cap-lints=allow", "-Cstrip=debuginfo"]
 
 
 def side_by_side(*jobs):
@@ -40,6 +40,20 @@ def cc(output, packages, *words, compiler="gcc"):
     return output
 
 
+def artifacts(messages):
+    """What cargo has compiled, from the output of its option --message-format json."""
+    return [m for m in (json.loads(line) for line in messages.splitlines() if line.startswith("{")) if m["reason"] == "compiler-artifact"]
+
+
+def crate_options(made, names):
+    """The options of rustc for the crates with these names, among cargo's artifacts. Each crate has a directory of its own.
+    Some are also built for the compiler's own use, without optimisation."""
+    libraries = [m for m in sorted(made, key=lambda m: m["profile"]["opt_level"]) if not {"bin", "custom-build"} & set(m["target"]["kind"])]
+    files = {m["target"]["name"]: m["filenames"] for m in libraries}
+    directories = {Path(file).parent for m in libraries for file in m["filenames"]}
+    return [*(f"-Ldependency={directory}" for directory in sorted(directories)), *(f"--extern={name}={file}" for name in sorted(names) for file in files[name])]
+
+
 def cached_rustc(output, source, options, texts=()):
     """A compiler cache for Rust programs that hold nothing of the product. It keeps one program of each name.
     texts: all that the program is made from, beside source and the crates that options name. Returns output."""
@@ -63,9 +77,8 @@ class Crate:
 
     def __init__(self, build="interop-target"):
         target = ROOT / "build" / build
-        made = [m for m in map(json.loads, (target / "artifacts.json").read_text(encoding="utf-8").splitlines()) if m["reason"] == "compiler-artifact"]
-        files = {m["target"]["name"]: m["filenames"][0] for m in made if m["target"]["name"] in self.NAMES}
-        self.options = [f"-Ldependency={target}/release/deps", *(f"--extern={name}={path}" for name, path in files.items())]
+        made = artifacts((target / "artifacts.json").read_text(encoding="utf-8"))
+        self.options = crate_options(made, self.NAMES)
         self.sources = next(Path(m["manifest_path"]).parent for m in made if m["target"]["name"] == "rpcnet")
         self.generator = target / "release/interop-gen"
 

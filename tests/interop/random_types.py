@@ -16,7 +16,6 @@ builds the crates of tests/interop/serde, which takes about a minute.
 example: tests/interop/random_types.py --types 200 --seed 7
 """
 import argparse
-import json
 import random
 import sys
 import tempfile
@@ -27,7 +26,7 @@ from cases import report
 from entry import ROOT, enter
 from nodes import run
 from python_site import generate_python, use_package
-from toolchain import cached_rustc, cc, generate, install, side_by_side
+from toolchain import artifacts, cached_rustc, cc, crate_options, generate, install, side_by_side
 
 HERE = ROOT / "tests/interop/typed"
 SERDE = ROOT / "tests/interop/serde"
@@ -128,9 +127,7 @@ def rustc(output, source):
     """Links a program with the crates of tests/interop/serde. Returns output."""
     target = ROOT / "build/serde-target"
     lines = run("cargo", "build", "--manifest-path", SERDE / "Cargo.toml", "--target-dir", target, "--message-format", "json-render-diagnostics")
-    made = [json.loads(line) for line in lines.splitlines() if line.startswith("{")]
-    crates = [f"--extern={m['target']['name']}={m['filenames'][0]}" for m in made if m["reason"] == "compiler-artifact" and m["target"]["name"] in CRATES]
-    return cached_rustc(output, source, [f"-Ldependency={target}/debug/deps", *sorted(crates)])
+    return cached_rustc(output, source, crate_options(artifacts(lines), CRATES))
 
 
 def compare(work, o):

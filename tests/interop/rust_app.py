@@ -294,10 +294,18 @@ impl GreetingHandler for Greeter {
 #[tokio::main]
 async fn main() -> Result<(), rpcnet::RpcError> { GreetingServer::new(Greeter, Default::default()).serve().await }
 """, encoding="utf-8")
-    run("rustc", "--edition=2021", main, *rust_programs.linking("rpcnet"), "-o", rig.work / "generated")
+    run("rustc", "--edition=2021", "--emit=metadata", main, *rust_programs.linking("rpcnet"), "--out-dir", rig.work)
+    run("rustc", "--edition=2024", main, *rust_programs.linking("rpcnet"), "-o", rig.work / "generated")
     with rig.serving(rig.work / "generated", methods=("Greeting.greet",)):
         name = (3).to_bytes(8, "little") + b"Ada"
         same(rig.client.call("Greeting.greet", name).data, name)
+
+
+@case
+def edition_2021(rig):
+    """Programs of edition 2021 can use all that earlier releases have offered. tests/tidy/lint.py checks edition 2024."""
+    run("rustc", "--edition=2021", "--emit=metadata", ROOT / "tests/released/rust_api.rs", *rust_programs.linking(),
+        *rust_programs.libraries("futures_core"), "--out-dir", rig.work)
 
 
 @case

@@ -1,6 +1,6 @@
 //! Uses all that releases of the crate rpcnet-app have offered. It passes if it compiles. Only add to it.
 use futures_core::Stream;
-use rpcnet_app::{context, Code, Context, Endpoint, RpcConfig, RpcError, RpcServer, Trace};
+use rpcnet_app::{Code, Context, Endpoint, RpcConfig, RpcError, RpcServer, Trace, context};
 use std::fmt::{Debug, Display};
 use std::time::{Duration, Instant};
 use std::{error::Error, future::ready, hash::Hash, io, net::SocketAddr, path::PathBuf, pin::Pin};

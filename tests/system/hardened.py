@@ -142,7 +142,7 @@ def crate(work):
     for folder in "sdk/app", "examples", "include", "lib", "tests":
         (work / folder).symlink_to(ROOT / folder)
     run("cargo", "check", "--release", "--target-dir", work / "target", cwd=work / "sdk/rust")
-    read_files(*work.glob("target/release/build/*/out/librpcnet-app.a"))
+    read_files(*work.glob("target/release/build/rpcnet-app/*/out/librpcnet-app.a"))
 
 
 if __name__ == "__main__":

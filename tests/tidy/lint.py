@@ -34,6 +34,7 @@ from tree import Tree
 
 HERE = Path(__file__).resolve().parent
 FINDING = re.compile(r"^([^\s:]+):(\d+):(?:\d+:)? (?:error|warning): (.*)$", re.M)
+RUST_TOOLS = ("clippy-driver", "rustfmt")
 
 
 class Broken(Exception):
@@ -45,7 +46,8 @@ def tool(*command, cwd=None, stdin="", good=(0,)):
     try:
         got = subprocess.run(list(map(str, command)), cwd=cwd, input=stdin, capture_output=True, text=True, errors="replace", check=False)
     except FileNotFoundError:
-        raise Broken(f"{command[0]} is missing: tools/deps installs it, and tools/in-env has it") from None
+        remedy = "install Rust with rustup, and tools/in-env has it" if command[0] in RUST_TOOLS else "tools/deps installs it, and tools/in-env has it"
+        raise Broken(f"{command[0]} is missing: {remedy}") from None
     if good and got.returncode not in good:
         raise Broken(f"{command[0]} ended with {got.returncode}: {(got.stdout + got.stderr).strip()[-2000:]}")
     return got
@@ -238,7 +240,7 @@ def check_clippy(tree, o):
     for path in sorted(alone):
         kind = "bin" if re.search(r"^fn main\(", tree.read(path), re.M) else "lib"
         with tempfile.TemporaryDirectory() as out:
-            got = tool("clippy-driver", "--edition=2021", f"--crate-type={kind}", "--crate-name=alone", "--emit=metadata", "--error-format=json",
+            got = tool("clippy-driver", "--edition=2024", f"--crate-type={kind}", "--crate-name=alone", "--emit=metadata", "--error-format=json",
                        "--out-dir", out, path, cwd=tree.root, good=None)
         found += rust_findings(tree, tree.root, json_lines(got.stderr))
         if got.returncode != 0:
@@ -253,11 +255,11 @@ def check_rustfmt(tree, _):
     def lint(path):
         # From its input, rustfmt does not go on to the file's modules, which may be old.
         text = tree.read(path)
-        got = tool("rustfmt", "--edition=2021", cwd=Path(tree.root, path).parent, stdin=text, good=None)
+        got = tool("rustfmt", "--edition=2024", cwd=Path(tree.root, path).parent, stdin=text, good=None)
         if got.returncode != 0:
             return [(path, 1, got.stderr.strip()[:300])]
         same = os.path.commonprefix([text, got.stdout])
-        return [] if text == got.stdout else [(path, same.count("\n") + 1, f"is not as rustfmt would have it: rustfmt --edition 2021 {path}")]
+        return [] if text == got.stdout else [(path, same.count("\n") + 1, f"is not as rustfmt would have it: rustfmt --edition 2024 {path}")]
 
     return side_by_side(lint, new_files(tree, "rust"))
 

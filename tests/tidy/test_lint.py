@@ -18,7 +18,7 @@ NULL_READ = "static inline int f(void) {\n  int *p = 0;\n  return *p;\n}\n"
 DIVIDES = '#include "old.h"\nint g(int a) { return a / divisor(); }\n'
 DIVISOR = "static inline int divisor(void) { return %d; }\n"
 NEEDLESS_RETURN = "pub fn f() -> u8 {\n    return 1;\n}\n"
-CRATE = {"made_up/Cargo.toml": '[package]\nname = "made_up"\nedition = "2021"\n', "made_up/src/lib.rs": "pub mod new;\n"}
+CRATE = {"made_up/Cargo.toml": '[package]\nname = "made_up"\nedition = "2024"\n', "made_up/src/lib.rs": "pub mod new;\n"}
 
 # The check, a file, a text that is wrong, what the check has to print, and other files.
 WRONG = [

@@ -63,6 +63,27 @@ rn_own_ca() {
   fi
 }
 
+# rn_own_rust: the directory of this machine's Rust toolchain; empty unless it has one that a container can run.
+# A distribution's compiler cannot run there: it shares its directory with the system, and loads the system's LLVM.
+rn_own_rust() {
+  local root
+  root=$(cd "$RN_ROOT" && PATH=$PATH:${CARGO_HOME:-${HOME:-}/.cargo}/bin rustc --print sysroot 2>/dev/null) || return 0
+  root=$(realpath -e -- "$root" 2>/dev/null) || return 0
+  case $root in / | /usr | /usr/local) return 0 ;; esac
+  if [ -x "$root/bin/cargo" ] && [ -f "$root/lib/rustlib/manifest-rustc-$(uname -m)-unknown-linux-gnu" ]; then
+    printf '%s\n' "$root"
+  fi
+}
+
+# rn_need_rust: ends the script unless the rustc in PATH is as new as sdk/rust asks.
+rn_need_rust() {
+  local needed found
+  needed=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' "$RN_ROOT/sdk/rust/Cargo.toml")
+  found=$(rustc --version 2>/dev/null | cut -d ' ' -f 2) || true
+  printf '%s\n' "$needed" "$found" | sort -C -V ||
+    rn_die "this needs Rust $needed or later, and found ${found:-none}. Install it on this machine with rustup: tools/in-env then uses it"
+}
+
 # rn_proxy_args: build arguments for the proxy that this machine's apt uses, or else $http_proxy, one
 # per line.
 rn_proxy_args() {

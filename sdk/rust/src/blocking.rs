@@ -1,7 +1,7 @@
 //! Work of a handler that blocks.
 
 use crate::call::Hold;
-use crate::context::{current, CURRENT};
+use crate::context::{CURRENT, current};
 use tokio::task::JoinHandle;
 
 /// As tokio's `spawn_blocking`, but a cancelled call keeps its place until `work` has returned.

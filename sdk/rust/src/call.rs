@@ -4,10 +4,10 @@
 //! the mutex around the handle the second.
 
 use crate::handler::Answer;
-use crate::{sys, Code, RpcError};
+use crate::{Code, RpcError, sys};
 use futures_core::Stream;
 use std::collections::{HashMap, VecDeque};
-use std::ffi::{c_int, CString};
+use std::ffi::{CString, c_int};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -239,18 +239,18 @@ pub fn panicked() -> RpcError {
 /// `c` is not finished, and no other thread uses it.
 pub unsafe fn answer(c: *mut sys::Call, answer: &Answer) {
     match answer {
-        Ok(result) => sys::rpcnet_call_reply(c, result.as_ptr().cast(), result.len()),
-        Err(why) => fail(c, why),
+        Ok(result) => unsafe { sys::rpcnet_call_reply(c, result.as_ptr().cast(), result.len()) },
+        Err(why) => unsafe { fail(c, why) },
     }
 }
 
 unsafe fn fail(c: *mut sys::Call, error: &RpcError) {
     let text = CString::new(error.to_string().replace('\0', "\u{fffd}")).unwrap_or_default();
     match error {
-        RpcError::Status { code, details, .. } => {
+        RpcError::Status { code, details, .. } => unsafe {
             sys::rpcnet_call_fail_with(c, *code as c_int, text.as_ptr(), details.as_ptr().cast(), details.len())
-        }
-        _ => sys::rpcnet_call_error(c, text.as_ptr()),
+        },
+        _ => unsafe { sys::rpcnet_call_error(c, text.as_ptr()) },
     }
 }
 

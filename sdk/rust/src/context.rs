@@ -1,8 +1,8 @@
 //! What a handler can learn about its call.
 
 use crate::call::Call;
-use crate::{quick, sys, RpcError};
-use std::ffi::{c_char, CStr, CString};
+use crate::{RpcError, quick, sys};
+use std::ffi::{CStr, CString, c_char};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use std::{fmt, sync::Arc};
@@ -81,24 +81,26 @@ pub fn is_json() -> bool {
 }
 
 unsafe fn string(text: *const c_char) -> String {
-    CStr::from_ptr(text).to_string_lossy().into()
+    unsafe { CStr::from_ptr(text) }.to_string_lossy().into()
 }
 
 impl Context {
     unsafe fn read(c: *mut sys::Call, call: Arc<Call>) -> Self {
-        let names = (0..).map(|idx| sys::rpcnet_call_caller_name(c, idx)).take_while(|name| !name.is_null());
-        let mut count = 0;
-        let entries = sys::rpcnet_call_all_metadata(c, &mut count);
-        let entry = |m: &sys::Metadata| (string(m.key), sys::slice(m.value.cast::<u8>(), m.len).to_vec());
-        let left_ns = sys::rpcnet_call_left_ns(c);
-        Context {
-            caller: string(sys::rpcnet_call_caller_address(c)).parse().ok(),
-            caller_names: names.map(|name| string(name)).collect(),
-            metadata: sys::slice(entries, count).iter().map(entry).collect(),
-            trace: sys::rpcnet_call_trace(c).as_ref().copied(),
-            trace_state: string(sys::rpcnet_call_trace_state(c)),
-            deadline: (left_ns != u64::MAX).then(|| Instant::now() + Duration::from_nanos(left_ns)),
-            call,
+        unsafe {
+            let names = (0..).map(|idx| sys::rpcnet_call_caller_name(c, idx)).take_while(|name| !name.is_null());
+            let mut count = 0;
+            let entries = sys::rpcnet_call_all_metadata(c, &mut count);
+            let entry = |m: &sys::Metadata| (string(m.key), sys::slice(m.value.cast::<u8>(), m.len).to_vec());
+            let left_ns = sys::rpcnet_call_left_ns(c);
+            Context {
+                caller: string(sys::rpcnet_call_caller_address(c)).parse().ok(),
+                caller_names: names.map(|name| string(name)).collect(),
+                metadata: sys::slice(entries, count).iter().map(entry).collect(),
+                trace: sys::rpcnet_call_trace(c).as_ref().copied(),
+                trace_state: string(sys::rpcnet_call_trace_state(c)),
+                deadline: (left_ns != u64::MAX).then(|| Instant::now() + Duration::from_nanos(left_ns)),
+                call,
+            }
         }
     }
 

@@ -4,17 +4,17 @@
 use crate::call::{Call, Calls, Open};
 use crate::handler::{self, Handler, Handlers};
 use crate::server::Group;
-use crate::{quick, sys, RpcConfig, RpcError};
+use crate::{RpcConfig, RpcError, quick, sys};
 use std::cell::OnceCell;
 use std::collections::HashMap;
-use std::ffi::{c_int, c_void, CStr, CString};
+use std::ffi::{CStr, CString, c_int, c_void};
 use std::fmt::Display;
 use std::io::{Read, Write};
-use std::mem::{discriminant, Discriminant};
+use std::mem::{Discriminant, discriminant};
 use std::os::fd::AsRawFd;
 use std::os::unix::{ffi::OsStrExt, net::UnixStream};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{mpsc, Arc};
+use std::sync::{Arc, mpsc};
 use std::{ptr, thread};
 use tokio::{runtime::Handle, sync::oneshot};
 
@@ -248,7 +248,7 @@ impl App {
             }
             let turn = |s: &Serving| {
                 let _entered = s.runtime.enter(); // for quick handlers that spawn a task or set a timer
-                                                  // SAFETY: see fd().
+                // SAFETY: see fd().
                 unsafe { sys::rpcnet_app_process(self.raw, TURN_MESSAGES) }
             };
             match serving(turn) {
@@ -295,22 +295,25 @@ fn find(c: *mut sys::Call) -> Option<Arc<Call>> {
 /// # Safety
 /// Only for the first event of `c`.
 unsafe fn take(s: &Serving, c: *mut sys::Call, params: Option<&[u8]>) {
-    let handler = s.handlers.get(CStr::from_ptr(sys::rpcnet_call_method(c)).to_str().unwrap_or_default());
+    let name = unsafe { CStr::from_ptr(sys::rpcnet_call_method(c)) };
+    let handler = s.handlers.get(name.to_str().unwrap_or_default());
     let (call, task) = match (handler, params) {
         (Some(Handler::Unary(method) | Handler::Idempotent(method)), Some(params)) => {
             if s.quick_calls && method.debt.is_quick() {
-                let Some((open, future)) = quick::poll(&s.calls, c, &method, params.to_vec()) else { return };
+                let polled = unsafe { quick::poll(&s.calls, c, &method, params.to_vec()) };
+                let Some((open, future)) = polled else { return };
                 (open.call().clone(), s.runtime.spawn(handler::go_on(open, future)))
             } else {
-                let open = Open::new(&s.calls, c);
+                let open = unsafe { Open::new(&s.calls, c) };
                 (open.call().clone(), s.runtime.spawn(handler::answer(open, method, params.to_vec())))
             }
         }
         (Some(Handler::Streaming(handler)), None) => {
-            let open = Open::new(&s.calls, c);
+            let open = unsafe { Open::new(&s.calls, c) };
             (open.call().clone(), s.runtime.spawn(handler::stream(open, handler)))
         }
-        _ => return drop(Open::new(&s.calls, c)), // the method has just changed its kind; that answers the call
+        // The method has just changed its kind. Dropping answers the call.
+        _ => return drop(unsafe { Open::new(&s.calls, c) }),
     };
     if s.abort_on_cancel || params.is_none() {
         call.abort_on_cancel(task.abort_handle());
@@ -318,17 +321,17 @@ unsafe fn take(s: &Serving, c: *mut sys::Call, params: Option<&[u8]>) {
 }
 
 unsafe extern "C" fn on_request(c: *mut sys::Call, params: *const c_void, len: usize) {
-    sys::rpcnet_call_on_cancel(c, on_cancel);
-    serving(|s| take(s, c, Some(sys::slice(params.cast(), len))));
+    unsafe { sys::rpcnet_call_on_cancel(c, on_cancel) };
+    serving(|s| unsafe { take(s, c, Some(sys::slice(params.cast(), len))) });
 }
 
 unsafe extern "C" fn on_open(c: *mut sys::Call) {
-    serving(|s| take(s, c, None));
+    serving(|s| unsafe { take(s, c, None) });
 }
 
 unsafe extern "C" fn on_item(c: *mut sys::Call, data: *const c_void, len: usize) -> c_int {
     match find(c) {
-        Some(call) if !call.offer(sys::slice(data.cast(), len)) => sys::AGAIN,
+        Some(call) if !call.offer(unsafe { sys::slice(data.cast(), len) }) => sys::AGAIN,
         _ => sys::OK,
     }
 }

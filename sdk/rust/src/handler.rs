@@ -3,10 +3,10 @@
 use crate::call::{Items, Open};
 use crate::context::CURRENT;
 use crate::quick::Debt;
-use crate::{sys, Code, RpcError};
+use crate::{Code, RpcError, sys};
 use futures_core::{future::BoxFuture, stream::BoxStream};
 use std::collections::HashMap;
-use std::future::{poll_fn, Future};
+use std::future::{Future, poll_fn};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::task::Poll;
 use std::time::Instant;
@@ -101,7 +101,7 @@ async fn send_all(open: &Open, mut answers: Answers) -> Result<(), RpcError> {
         match status {
             sys::OK => tokio::task::coop::consume_budget().await,
             sys::TOOBIG => {
-                return Err(RpcError::new(Code::ResourceExhausted, "an item is larger than the node allows"))
+                return Err(RpcError::new(Code::ResourceExhausted, "an item is larger than the node allows"));
             }
             _ => return Ok(()), // the call was cancelled
         }

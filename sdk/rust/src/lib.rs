@@ -32,6 +32,6 @@ mod server;
 mod sys;
 
 pub use blocking::spawn_blocking;
-pub use context::{context, Context, Trace};
+pub use context::{Context, Trace, context};
 pub use error::{Code, RpcError};
 pub use server::{Endpoint, RpcConfig, RpcServer};

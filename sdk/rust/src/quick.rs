@@ -6,9 +6,9 @@ use crate::handler::{Answer, Unary};
 use crate::sys;
 use futures_core::future::BoxFuture;
 use std::cell::RefCell;
-use std::panic::{catch_unwind, AssertUnwindSafe};
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::task::{Context, Poll, Waker};
 use std::time::Instant;
 
@@ -36,7 +36,7 @@ impl Debt {
     /// Books a first poll. One without an answer counts as slow, because its call needs a task anyway.
     pub fn book(&self, began: Instant, answered: bool) {
         let took_ns = began.elapsed().as_nanos() as u64 + if answered { 0 } else { 2 * ALLOWANCE_NS };
-        let _ = self.0.fetch_update(Relaxed, Relaxed, |before| {
+        let _ = self.0.try_update(Relaxed, Relaxed, |before| {
             Some(before.saturating_add(took_ns).saturating_sub(ALLOWANCE_NS)).filter(|after| *after != before)
         });
     }
@@ -100,9 +100,9 @@ pub unsafe fn poll(
         _ => None,
     };
     match (polled.unwrap_or_else(|_| Ok(Err(call::panicked()))), open) {
-        (Ok(answer), None) => call::answer(c, &answer),
+        (Ok(answer), None) => unsafe { call::answer(c, &answer) },
         (Ok(answer), Some(open)) => open.answer(&answer),
-        (Err(future), open) => return Some((open.unwrap_or_else(|| Open::new(calls, c)), future)),
+        (Err(future), open) => return Some((open.unwrap_or_else(|| unsafe { Open::new(calls, c) }), future)),
     }
     None
 }

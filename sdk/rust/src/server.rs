@@ -5,15 +5,15 @@ use crate::driver::{self, Ended, Order, Remote};
 use crate::handler::{Handler, Handlers, Unary};
 use crate::{Code, RpcError};
 use futures_core::Stream;
-use serde::{de::DeserializeOwned, Serialize};
+use serde::{Serialize, de::DeserializeOwned};
 use std::collections::BTreeSet;
-use std::future::{pending, poll_fn, Future};
+use std::future::{Future, pending, poll_fn};
 use std::path::PathBuf;
-use std::pin::{pin, Pin};
+use std::pin::{Pin, pin};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::Poll;
 use std::time::Duration;
-use tokio::signal::unix::{signal, SignalKind};
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::{runtime::Handle, sync::oneshot};
 
 /// How the server attaches to its node. Addresses and certificates are the node's business.

@@ -46,7 +46,7 @@ pub struct Metadata {
     pub len: usize,
 }
 
-extern "C" {
+unsafe extern "C" {
     pub fn rpcnet_app_open(socket: *const c_char, options: *const AppOptions) -> *mut App;
     pub fn rpcnet_app_unary(app: *mut App, name: *const c_char, handler: Handler) -> c_int;
     pub fn rpcnet_app_idempotent(app: *mut App, name: *const c_char, handler: Handler) -> c_int;
@@ -83,9 +83,5 @@ extern "C" {
 /// # Safety
 /// `data` points to `len` values that last for `'a`, unless `len` is 0.
 pub unsafe fn slice<'a, T>(data: *const T, len: usize) -> &'a [T] {
-    if len == 0 {
-        &[]
-    } else {
-        std::slice::from_raw_parts(data, len)
-    }
+    if len == 0 { &[] } else { unsafe { std::slice::from_raw_parts(data, len) } }
 }

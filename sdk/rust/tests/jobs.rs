@@ -1,7 +1,7 @@
 //! The service that tests/system/jobs/rig.py describes. In the style `rust-all`, the jobs have the concurrency of the
 //! whole server, and the other methods one of their own.
-use futures::{stream, Stream, StreamExt};
-use rpcnet_app::{context, spawn_blocking, RpcConfig, RpcError, RpcServer};
+use futures::{Stream, StreamExt, stream};
+use rpcnet_app::{RpcConfig, RpcError, RpcServer, context, spawn_blocking};
 use std::{path::Path, time::Duration};
 
 async fn job(mut items: impl Stream<Item = Vec<u8>> + Unpin) -> Result<Vec<u8>, RpcError> {

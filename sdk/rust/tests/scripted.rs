@@ -1,7 +1,7 @@
 //! The service that tests/system/scripted/journal.py describes. A task of its own reads the items of a stream, so the
 //! abort of the handler's task does not hide how they end.
-use futures::{stream, Stream, StreamExt};
-use rpcnet_app::{context, Code, Context, RpcConfig, RpcError, RpcServer};
+use futures::{Stream, StreamExt, stream};
+use rpcnet_app::{Code, Context, RpcConfig, RpcError, RpcServer, context};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, SystemTime};
 use tokio::{sync::mpsc, time::sleep};

@@ -1,7 +1,7 @@
 //! The service of tests/interop/rust_app.py. With the argument `finish`, cancelled calls run to their end. With
 //! `tasks`, no method becomes quick.
-use futures::{future::pending, stream, FutureExt, StreamExt};
-use rpcnet_app::{context, Code, RpcConfig, RpcError, RpcServer};
+use futures::{FutureExt, StreamExt, future::pending, stream};
+use rpcnet_app::{Code, RpcConfig, RpcError, RpcServer, context};
 use std::time::Duration;
 
 type Answer = Result<Vec<u8>, RpcError>;

@@ -1,7 +1,7 @@
 //! examples/kv_client.c on the published crate, with the types that its generator makes of kv.rpc.rs.
 //! Its stubs for a stream do not compile, so this file does their work.
 //! usage: RPCNET_CA=FILE kv-client ADDRESS:PORT get KEY | put KEY VALUE [IF_VERSION] | scan PREFIX [LIMIT]
-use futures::{stream, StreamExt};
+use futures::{StreamExt, stream};
 use rpcnet::{RpcClient, RpcConfig};
 use std::{env, error::Error, fmt::Display, process::ExitCode};
 use types::{Entry, GetRequest, KvError, PutRequest, ScanRequest};

@@ -218,7 +218,7 @@ static void a_value_that_rust_cannot_have_is_not_encoded(void **state) {
   prints(&zoo_tree_type, cases[2].value, "Node(<NULL>)");
 }
 
-/* The texts are those of Rust 1.85 and serde_json. */
+/* The texts are those of Rust 1.100 and serde_json. */
 static void floats_have_the_digits_of_rust(void **state) {
   (void)state;
   static const struct {

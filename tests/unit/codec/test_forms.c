@@ -9,6 +9,8 @@
 
 #include <rpcnet/generated.h>
 
+#include "codec/description.h"
+
 #define BYTES(text)  text, sizeof(text) - 1
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define ZEROS_7      "\0\0\0\0\0\0\0"
@@ -130,6 +132,29 @@ TEST(a_value_that_rust_cannot_have_is_not_encoded) {
     rpcnet_format(cases[i].type, cases[i].value, bytes, sizeof(bytes));
     assert_string_equal(bytes, "<not valid>");
   }
+}
+
+/* The text is that of Rust 1.100. */
+TEST(a_c_string_shows_its_utf_8_and_escapes_other_bytes) {
+  static const char data[] = "'\1\x7f\xc3\xa9\xcc\x80\xe2\x82z\xed\xa0\x80\xe2\x82";
+  const struct rpcnet_bytes value = { (const uint8_t *)data, sizeof(data) - 1 };
+  char text[64];
+  rpcnet_format(&rpcnet_c_string_type, &value, text, sizeof(text));
+  assert_string_equal(text,
+                      "\"\\'\\x01\\x7f\xc3\xa9\\u{300}\\xe2\\x82z\\xed\\xa0\\x80\\xe2\\x82\"");
+}
+
+/* Rust 1.85 escapes U+1FAEA, and a later one than ours may print U+1FAFF. */
+TEST(the_error_of_another_rust_reads_back) {
+  static const struct rpcnet_type type = { .kind = RPCNET_KIND_STRING,
+                                           .size = sizeof(struct rpcnet_str) };
+  static const char both[] = "\xf0\x9f\xab\xaa\xf0\x9f\xab\xbf";
+  struct rpcnet_str *value = rn_debug_read(&type, BYTES("\"\\u{1faea}\xf0\x9f\xab\xbf\""));
+  assert_non_null(value);
+  assert_int_equal(value->len, sizeof(both) - 1);
+  assert_memory_equal(value->data, both, sizeof(both) - 1);
+  free(value);
+  assert_null(rn_debug_read(&type, BYTES("\"\\u{61}\"")));
 }
 
 /* Users link object files of every rpcnet-gen of this RPCNET_GENERATED_VERSION with the library. */

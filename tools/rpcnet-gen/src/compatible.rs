@@ -160,20 +160,12 @@ impl<'a> Comparison<'a> {
     }
 
     fn reader_name(&self) -> &'static str {
-        if self.writer_is_old {
-            "the new server"
-        } else {
-            "an old client"
-        }
+        if self.writer_is_old { "the new server" } else { "an old client" }
     }
 
     /// What happened to a member that only the writer has, or only the reader.
     fn change(&self, only_written: bool) -> &'static str {
-        if only_written == self.writer_is_old {
-            "is removed"
-        } else {
-            "is added"
-        }
+        if only_written == self.writer_is_old { "is removed" } else { "is added" }
     }
 
     fn is_bincode(&self) -> bool {

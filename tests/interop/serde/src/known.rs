@@ -2,7 +2,7 @@
 // tests/interop/random_types.py gives this text to rustc and to rpcnet-gen.
 use bytes::{Bytes, BytesMut};
 use chrono::prelude::*;
-use chrono::{serde::ts_seconds, Duration as Delta};
+use chrono::{Duration as Delta, serde::ts_seconds};
 use serde_bytes::{ByteArray, ByteBuf};
 use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
@@ -11,7 +11,7 @@ use std::net::{self, *};
 use std::num::*;
 use std::ops::{Bound, Range, RangeFrom, RangeInclusive, RangeTo};
 use std::path::{Path, PathBuf};
-use std::sync::{atomic::*, Arc, Mutex, RwLock};
+use std::sync::{Arc, Mutex, RwLock, atomic::*};
 use std::time::{Duration, SystemTime};
 use std::{cmp::Reverse, marker::PhantomData, rc::Rc};
 use uuid::Uuid;

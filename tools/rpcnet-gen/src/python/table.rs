@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::names::{distinct, Names};
+use super::names::{Names, distinct};
 use super::quoted;
 use crate::description;
 use crate::model::{Collection, Id, Kind, Method};

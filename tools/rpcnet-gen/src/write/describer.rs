@@ -1,6 +1,6 @@
 //! The part of server.c that hands the descriptions of the methods to the node.
 
-use super::{quoted, Text};
+use super::{Text, quoted};
 use crate::description;
 use crate::model::Service;
 
@@ -43,9 +43,5 @@ pub fn define(t: &mut Text, s: &Service) {
 /// The application may serve it already, if it has removed the methods and now adds them again.
 pub fn serve(s: &Service) -> String {
     let statement = format!("(void)rpcnet_app_idempotent(app, {}, describe);\n", quoted(&description::served_as(s)));
-    if has_room(s) {
-        COPY_FOR_NODE.to_owned() + &statement
-    } else {
-        String::new()
-    }
+    if has_room(s) { COPY_FOR_NODE.to_owned() + &statement } else { String::new() }
 }

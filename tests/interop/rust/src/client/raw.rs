@@ -53,9 +53,9 @@ impl Raw {
         let io = if t.addr.is_ipv6() { "[::]:0" } else { "0.0.0.0:0" };
         let client = Client::builder()
             .with_tls(t.cert.as_path())
-            .map_err(|e| e.to_string())?
+            .unwrap()
             .with_limits(limits)
-            .map_err(|e| e.to_string())?
+            .unwrap()
             .with_io(io)
             .map_err(|e| e.to_string())?
             .start()

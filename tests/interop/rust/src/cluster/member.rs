@@ -38,7 +38,7 @@ async fn join(server: &RpcServer, o: &Options, addr: SocketAddr) -> Result<Arc<C
         ClusterConfig { node_id: o.id.clone().map(NodeId::new), gossip: o.gossip.clone(), ..Default::default() };
     let dialler = s2n_quic::Client::builder()
         .with_tls(o.cert.as_path())
-        .map_err(|e| e.to_string())?
+        .unwrap()
         .with_io(any_like(&addr))
         .map_err(|e| e.to_string())?
         .start()

@@ -6,10 +6,10 @@ use syn::ext::IdentExt;
 use syn::spanned::Spanned;
 use syn::{Attribute, Error, Fields, Generics, Ident, Item, ItemEnum, ItemImpl, Path, Result};
 
-use super::written::{bind, Env, Param};
+use super::written::{Env, Param, bind};
 use super::{Types, Written};
 use crate::model::{Id, Kind, Member, Style};
-use crate::names::{snake, Scope};
+use crate::names::{Scope, snake};
 use crate::read::attributes::{self, Serde};
 use crate::read::paths::{ModuleId, Space, Target};
 use crate::read::refuse;
@@ -25,7 +25,7 @@ fn head(item: &Item) -> Option<(&Ident, &Generics, &[Attribute])> {
 
 impl<'a> Types<'a> {
     /// Each item of the file and its module. Those at the top come first.
-    fn items(&self) -> impl Iterator<Item = (ModuleId, &'a Item)> {
+    fn items(&self) -> impl Iterator<Item = (ModuleId, &'a Item)> + use<'a> {
         self.paths.modules.iter().enumerate().flat_map(|(id, module)| module.items.iter().map(move |item| (id, item)))
     }
 

@@ -4,7 +4,7 @@ use proc_macro2::Span;
 use syn::spanned::Spanned;
 use syn::{GenericArgument, Result};
 
-use super::{tuple, Types, Written};
+use super::{Types, Written, tuple};
 use crate::model::{Collection, Id, Kind, Member, Style};
 use crate::names::snake;
 use crate::read::attributes::{self, With};
@@ -66,7 +66,7 @@ impl<'a> Types<'a> {
             (Known::DateTime, [zone]) => match self.known(zone)? {
                 Some((_, Known::Zone(form))) => self.plain(form, place),
                 _ => {
-                    return refuse(zone.ty, "unknown time zone: use chrono::Utc, chrono::FixedOffset or chrono::Local")
+                    return refuse(zone.ty, "unknown time zone: use chrono::Utc, chrono::FixedOffset or chrono::Local");
                 }
             },
             (Known::ByteBuf, []) => self.byte_buf(place),
@@ -76,7 +76,7 @@ impl<'a> Types<'a> {
             }
             (Known::Unsized(_), _) => return refuse(place, format!("{name} has no size: put it into a Box")),
             (Known::Zone(_) | Known::Timestamp(_), _) => {
-                return refuse(place, format!("{name} cannot be in a message"))
+                return refuse(place, format!("{name} cannot be in a message"));
             }
             (Known::Refused(why), _) => return refuse(place, format!("{name} cannot be in a message: {why}")),
             (Known::Result, _) => return refuse(place, "write both parameters of this Result, the error too"),

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use syn::ext::IdentExt;
 use syn::{BinOp, Error, Expr, ExprLit, GenericArgument, Generics, Item, Lit, Path, PathArguments, Result};
 
-use super::{Types, DEPTH_MAX};
+use super::{DEPTH_MAX, Types};
 use crate::model::Id;
 use crate::read::attributes::Serde;
 use crate::read::known::{self, Known};
