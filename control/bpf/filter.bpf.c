@@ -205,8 +205,9 @@ static __always_inline bool parser_can_use(struct __sk_buff *skb, uint8_t family
   if (family == 4 && ip[9] == PROTO_UDP)
     return owned || (bpf_skb_load_bytes(skb, ETH_BYTES + (ip[0] & 0x0f) * 4, ports, 4) == 0 &&
                      is_our_port(ports));
-  if (family == 4) /* type 3, code 4: the packet was too big */
-    return ip[9] == PROTO_ICMP && (owned || (ip[IP4_BYTES] == 3 && ip[IP4_BYTES + 1] == 4));
+  if (family == 4) /* type 3, codes 3 and 4: the port is closed, or the packet was too big */
+    return ip[9] == PROTO_ICMP &&
+           (owned || (ip[IP4_BYTES] == 3 && (ip[IP4_BYTES + 1] == 3 || ip[IP4_BYTES + 1] == 4)));
   if (family == 6 && ip[6] == PROTO_UDP)
     return owned || is_our_port(ip + IP6_BYTES);
   if (family == 6)

@@ -72,11 +72,12 @@ bool rn_icmp_too_big(const struct rn_net_if *nif, const struct rn_dgram *d, stru
   const bool is_udp =
       v4 ? ip[0] == 0x45 && ip[9] == RN_IPPROTO_UDP : ip[0] >> 4 == 6 && ip[6] == RN_IPPROTO_UDP;
   const uint32_t mtu = (v4 ? 0 : (uint32_t)rn_get16(d->data + 4) << 16) | rn_get16(d->data + 6);
-  if (!is_udp || !rn_net_is_ours(nif, family, from) || mtu < headers)
+  const bool has_no_port = rn_get16(d->data) == (v4 ? RN_ICMP_NO_PORT : RN_ICMP6_NO_PORT);
+  if (!is_udp || !rn_net_is_ours(nif, family, from) || (!has_no_port && mtu <= headers))
     return false;
   *quoted = (struct rn_dgram){ .data = udp + RN_UDP_BYTES, .len = d->len - HDR_BYTES - headers };
   rn_net_addr_set(&quoted->path.local, family, from, rn_get16(udp));
   rn_net_addr_set(&quoted->path.remote, family, to, rn_get16(udp + 2));
-  *most_bytes = mtu - headers;
+  *most_bytes = has_no_port ? 0 : mtu - headers;
   return true;
 }

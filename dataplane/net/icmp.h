@@ -22,6 +22,7 @@ size_t rn_icmp_rx(const struct rn_net_if *nif, struct rn_icmp *ic, struct rn_sta
 
 /* Reads a message of kind RN_NET_TOO_BIG (RFC 1191 section 4, RFC 4443 section 3.2); any bytes are
  * safe. True: it quotes a UDP datagram from one of our addresses. *quoted is then the start of its
- * payload, with its path as we sent it, and *most_bytes the longest payload that fits. */
+ * payload, with its path as we sent it, and *most_bytes the longest payload that fits, or 0 for
+ * "port unreachable". */
 bool rn_icmp_too_big(const struct rn_net_if *nif, const struct rn_dgram *d, struct rn_dgram *quoted,
                      uint32_t *most_bytes);

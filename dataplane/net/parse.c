@@ -99,7 +99,7 @@ static enum rn_net_kind ip4(struct parse *p, const uint8_t *b, uint32_t len) {
     return udp(p, 4, src, dst, b + hdr_bytes, total - hdr_bytes);
   set_path(p, 4, src, 0, dst, 0);
   if (b[9] == RN_IPPROTO_ICMP && total - hdr_bytes >= 2 &&
-      rn_get16(b + hdr_bytes) == RN_ICMP_TOO_BIG)
+      (rn_get16(b + hdr_bytes) == RN_ICMP_TOO_BIG || rn_get16(b + hdr_bytes) == RN_ICMP_NO_PORT))
     return message(p, RN_NET_TOO_BIG, b + hdr_bytes, total - hdr_bytes);
   if (b[9] == RN_IPPROTO_ICMP && p->nif->owned)
     return message(p, RN_NET_ECHO, b + hdr_bytes, total - hdr_bytes);
@@ -158,7 +158,8 @@ static bool group6_ours(const struct rn_net_if *nif, const uint8_t *ip) {
 static enum rn_net_kind icmp6(struct parse *p, const uint8_t *b, uint32_t len) {
   if (len >= 8 && (b[0] == 135 || b[0] == 136))
     return message(p, RN_NET_NDP, b, len);
-  if (len >= 8 && b[0] == RN_ICMP6_TOO_BIG && !p->m->dst_multicast)
+  if (len >= 8 && (b[0] == RN_ICMP6_TOO_BIG || rn_get16(b) == RN_ICMP6_NO_PORT) &&
+      !p->m->dst_multicast)
     return message(p, RN_NET_TOO_BIG, b, len);
   return p->nif->owned && !p->m->dst_multicast ? message(p, RN_NET_ECHO, b, len)
                                                : drop(&p->st->drop_ip_proto);

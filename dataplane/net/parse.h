@@ -5,6 +5,8 @@
 
 #define RN_ICMP_TOO_BIG  0x0304u /* type and code: fragmentation needed */
 #define RN_ICMP6_TOO_BIG 2u      /* type */
+#define RN_ICMP_NO_PORT  0x0303U /* type and code: port unreachable */
+#define RN_ICMP6_NO_PORT 0x0104U
 
 enum rn_net_kind {
   RN_NET_DROP, /* counted under its reason */
@@ -12,7 +14,7 @@ enum rn_net_kind {
   RN_NET_ARP,  /* d->data: the ARP packet */
   RN_NET_NDP, /* d->data: the ICMPv6 message, of type 135 or 136; d->path: its addresses, ports 0 */
   RN_NET_ECHO,    /* owned mode; d->data: the ICMP message, d->path: its addresses, ports 0 */
-  RN_NET_TOO_BIG, /* d: as with RN_NET_ECHO, an ICMP message that one of our packets was too big */
+  RN_NET_TOO_BIG, /* d: as with RN_NET_ECHO. Our packet was too big, or its port is closed */
 };
 
 /* What the frame's headers say besides the datagram. */

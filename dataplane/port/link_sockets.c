@@ -97,10 +97,10 @@ static uint32_t read_errors(struct rn_link *l, int fd) {
     rn_socket_from_native(&room.name, true, &d.path.remote);
     if (!notes.by_icmp) {
       own_mtu = notes.mtu;
-    } else if (notes.mtu <= ip_udp_bytes(&d.path.remote)) {
+    } else if (!notes.has_no_port && notes.mtu <= ip_udp_bytes(&d.path.remote)) {
       l->ns->drop_icmp++;
     } else {
-      news.most_bytes = notes.mtu - ip_udp_bytes(&d.path.remote);
+      news.most_bytes = notes.has_no_port ? 0 : notes.mtu - ip_udp_bytes(&d.path.remote);
       link_sockets_overheard(l, &d);
       if (l->overhear != NULL && rn_icmp_allows(&l->icmp, l->now_ns))
         l->overhear(l->overhear_ctx, RN_NET_TOO_BIG, &d,

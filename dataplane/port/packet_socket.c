@@ -73,8 +73,8 @@ enum rn_port_state rn_interface_state_of(const char interface[16], unsigned int 
 
 /* Lets only those frames into the ring that the parser can use: ARP, UDP, ICMPv6, IPv6 with
  * extension headers, and ICMP. In shared mode other UDP ports are the kernel's business, and so is
- * all ICMP but "packet too big". The parser does not rely on this filter. VLAN tags are not in the
- * bytes here.
+ * all ICMP but "packet too big" and "port unreachable". The parser does not rely on this filter.
+ * VLAN tags are not in the bytes here.
  *
  * It also protects the ring: some kernels never fill it again after a joined frame of a protocol
  * that struct virtio_net_hdr does not know, such as SCTP. */
@@ -84,7 +84,7 @@ static int filter(int fd, const struct rn_config_port *profile, struct rn_port_r
   const uint32_t ports = owned                     ? 65536
                          : profile->dial_ports > 0 ? rn_near_ports(profile->dial_ports)
                                                    : 1;
-  const uint32_t icmp_mask = owned ? 0 : UINT16_MAX; /* of type and code */
+  const uint32_t icmp_span = owned ? UINT32_MAX : RN_ICMP_TOO_BIG - RN_ICMP_NO_PORT;
   const struct sock_filter code[] = {
     /* 0 */ BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_PKTTYPE)),
     /* 1 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PACKET_OUTGOING, 26, 0), /* drop */
@@ -96,9 +96,8 @@ static int filter(int fd, const struct rn_config_port *profile, struct rn_port_r
     /* 7 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_UDP, 4, 0),   /* to 12 */
     /* 8 */ BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_IPPROTO_ICMP, 0, 19), /* others: drop */
     /* 9 */ BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 34),
-    /* 10 */ BPF_STMT(BPF_ALU | BPF_AND | BPF_K, icmp_mask),
-    /* 11: accept, others: drop */
-    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RN_ICMP_TOO_BIG & icmp_mask, 15, 16),
+    /* 10 */ BPF_STMT(BPF_ALU | BPF_SUB | BPF_K, RN_ICMP_NO_PORT),
+    /* 11 */ BPF_JUMP(BPF_JMP | BPF_JGT | BPF_K, icmp_span, 16, 15), /* drop, others: accept */
     /* 12 */ BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 14),
     /* 13 */ BPF_STMT(BPF_LD | BPF_H | BPF_IND, 16),
     /* 14 */ BPF_STMT(BPF_JMP | BPF_JA, 8), /* to 23 */

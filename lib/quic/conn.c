@@ -554,7 +554,7 @@ void conn_fail(struct rn_quic_conn *c, int liberr) {
     ngtcp2_ccerr_set_tls_alert(&ccerr, ngtcp2_conn_get_tls_alert(conn_ng(c)), NULL, 0);
     break;
   default:
-    ngtcp2_ccerr_set_liberr(&ccerr, liberr, NULL, 0);
+    liveness_close_error(c, liberr, &ccerr);
     if (liberr != NGTCP2_ERR_HANDSHAKE_TIMEOUT && liberr != NGTCP2_ERR_NOMEM)
       q->stats.protocol_errors++;
     break;
@@ -562,7 +562,7 @@ void conn_fail(struct rn_quic_conn *c, int liberr) {
   write_close(c, &ccerr);
   struct rn_quic_close why = {
     .kind = was_ready ? RN_QUIC_CLOSE_LOCAL : RN_QUIC_CLOSE_HANDSHAKE,
-    /* The wire has no code for a handshake that took too long: ngtcp2 says INTERNAL_ERROR. */
+    /* The wire has no code for a handshake that took too long. */
     .code = liberr == NGTCP2_ERR_HANDSHAKE_TIMEOUT ? 0 : ccerr.error_code,
   };
   if (why.code == NGTCP2_INTERNAL_ERROR)

@@ -23,6 +23,10 @@ uint64_t rn_quic_conn_idle_ns(struct rn_quic_conn *c) {
   return conn_idle_timeout_ns(conn_ng(c));
 }
 
+const struct rn_quic_conn *rn_quic_conn_at(const struct rn_quic *q, uint32_t idx) {
+  return &q->conns[idx];
+}
+
 uint64_t rn_quic_conn_born_ns(const struct rn_quic_conn *c) { return c->born_ns; }
 
 #define FLOOR_NS    UINT64_C(1000000000)
@@ -106,16 +110,19 @@ void liveness_dialled(struct rn_quic_conn *c) {
   liveness_note_sign(c->q, &(struct rn_path){ .remote = c->path.remote });
 }
 
-/* Whether the path of c holds a packet for longer than the pause between two PINGs. If so, c gets a
- * PING too, because an idle connection would keep that sample for seconds. */
-static bool probe_queue(struct rn_quic_conn *c) {
+/* Another server counts only while it acknowledges our packets, because a link may fail in one
+ * direction. So c gets a PING too, which also shows whether its path holds a packet for longer than
+ * the pause between two PINGs. */
+static void count_other(struct rn_quic_doubt *d, struct rn_quic_conn *c) {
   ngtcp2_conn_info info;
-  if (c->state != CONN_READY || c->server || !conn_info(c, &info) ||
-      info.latest_rtt <= info.min_rtt || info.latest_rtt - info.min_rtt <= PING_PAUSE_NS)
-    return false;
-  if (info.bytes_in_flight == 0)
+  const bool is_open = c->state == CONN_READY && !c->server && conn_info(c, &info);
+  if (is_open && c->fast == NULL && c->packed == NULL && conn_ng(c)->cstat.pto_count > 0)
+    return;
+  d->alone_pings++;
+  d->clear_pings += !is_open || info.latest_rtt <= info.min_rtt ||
+                    info.latest_rtt - info.min_rtt <= PING_PAUSE_NS;
+  if (is_open && info.bytes_in_flight == 0)
     rn_quic_conn_probe(c);
-  return true;
 }
 
 /* Counts what has come in place of an answer to the last PING. */
@@ -123,10 +130,8 @@ static void count_signs(struct rn_quic_doubt *d, const struct rn_quic_conn *c) {
   struct rn_quic *q = c->q;
   const struct rn_path anew = { .remote = c->path.remote };
   d->reset_pings += has_sign(q, &c->path, d->last_ns);
-  if (q->answered_ns > d->first_ns) {
-    d->alone_pings++;
-    d->clear_pings += !probe_queue(q->answerer);
-  }
+  if (q->answered_ns > d->first_ns)
+    count_other(d, q->answerer);
   if (!c->tls.blocks || q->cid_cfg.lcore_count > 1)
     d->replaced_pings += d->replaced_pings > 0 || has_sign(q, &anew, d->last_ns);
 }
@@ -201,6 +206,14 @@ void liveness_close_reason(const struct rn_quic_conn *c, ngtcp2_ccerr *out) {
   out->reason = (const uint8_t *)text;
   out->reasonlen =
       (size_t)snprintf(text, sizeof(c->q->close_reason), UNTAKEN "%lld", (long long)c->untaken_id);
+}
+
+void liveness_close_error(const struct rn_quic_conn *c, int liberr, ngtcp2_ccerr *out) {
+  /* The client may have sent calls already. This code tells it that none was taken. */
+  if (c->server && liberr == NGTCP2_ERR_HANDSHAKE_TIMEOUT)
+    ngtcp2_ccerr_set_transport_error(out, NGTCP2_APPLICATION_ERROR, NULL, 0);
+  else
+    ngtcp2_ccerr_set_liberr(out, liberr, NULL, 0);
 }
 
 void liveness_read_close(const struct rn_quic_conn *c, const ngtcp2_ccerr *e,

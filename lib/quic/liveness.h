@@ -10,6 +10,9 @@
  * 10.1). 0: there is none. */
 uint64_t rn_quic_conn_idle_ns(struct rn_quic_conn *c);
 
+/* The connection that has this index now, or had it last. Some connection must have had it. */
+const struct rn_quic_conn *rn_quic_conn_at(const struct rn_quic *q, uint32_t idx);
+
 /* When c began. Its index may have belonged to another connection before. */
 uint64_t rn_quic_conn_born_ns(const struct rn_quic_conn *c);
 

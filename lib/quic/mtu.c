@@ -49,15 +49,15 @@ static struct mtu_hint *hint_for(struct rn_quic *q, const struct rn_addr *remote
 
 void rn_quic_mtu_reported(struct rn_quic *q, const struct rn_dgram *quoted, uint32_t most_bytes) {
   /* Only packets with a short header are longer than BASE_BYTES. */
-  if (most_bytes < BASE_BYTES || most_bytes >= PAYLOAD_MOST ||
+  if ((most_bytes != 0 && most_bytes < BASE_BYTES) || most_bytes >= PAYLOAD_MOST ||
       quoted->len < 1 + NGTCP2_MAX_CIDLEN || (quoted->data[0] & 0x80) != 0) {
-    q->stats.mtu_hints_refused++;
+    q->stats.mtu_hints_refused += most_bytes != 0;
     return;
   }
   struct mtu_hint *h = hint_for(q, &quoted->path.remote);
   *h = (struct mtu_hint){ .remote = quoted->path.remote,
                           .at_ns = clock_ns(q),
-                          .too_long = (uint16_t)(most_bytes + 1),
+                          .too_long = (uint16_t)(most_bytes + (most_bytes != 0)),
                           .shortest = true,
                           .quoted = true };
   memcpy(h->dcid, quoted->data + 1, sizeof(h->dcid));
@@ -76,11 +76,20 @@ void rn_quic_mtu_refused(struct rn_quic *q, const struct rn_addr *remote, uint32
 static const struct mtu_hint *explain(struct rn_quic_conn *c, const ngtcp2_rtb_entry *lost) {
   const struct mtu_hint *h = hint_for(c->q, &c->path.remote);
   const ngtcp2_cid *dcid = &conn_ng(c)->dcid.current.cid;
-  if (!rn_addr_eq(&h->remote, &c->path.remote) || h->at_ns < lost->ts ||
+  if (!rn_addr_eq(&h->remote, &c->path.remote) || h->at_ns < lost->ts || h->too_long == 0 ||
       lost->pktlen < h->too_long || (h->quoted && memcmp(h->dcid, dcid->data, dcid->datalen) != 0))
     return NULL;
   c->q->stats.mtu_hints++;
   return h;
+}
+
+bool mtu_port_is_closed(struct rn_quic_conn *c) {
+  const struct mtu_hint *h = hint_for(c->q, &c->path.remote);
+  if (!rn_addr_eq(&h->remote, &c->path.remote) || h->too_long != 0 || h->at_ns <= c->heard_ns ||
+      !conn_has_state(c))
+    return false;
+  const ngtcp2_cid *dcid = &conn_ng(c)->dcid.current.cid;
+  return memcmp(h->dcid, dcid->data, dcid->datalen) == 0;
 }
 
 /* ---- the search ---- */

@@ -11,7 +11,7 @@
 
 /* An ICMP message says that the path carries UDP payloads of at most most_bytes. quoted: the start
  * of our datagram, as the message has it; path.remote is where it was sent to. Any bytes are
- * safe. */
+ * safe. most_bytes 0: nothing listens at that port, which only shortens a drain. */
 void rn_quic_mtu_reported(struct rn_quic *q, const struct rn_dgram *quoted, uint32_t most_bytes);
 
 /* This machine's kernel refuses payloads of len bytes for remote (EMSGSIZE). shortest: it has also
@@ -20,6 +20,9 @@ void rn_quic_mtu_refused(struct rn_quic *q, const struct rn_addr *remote, uint32
                          bool shortest);
 
 /* ---- private to lib/quic ---- */
+
+/* Whether ICMP has said that the peer's port is closed, since the peer was last heard. */
+bool mtu_port_is_closed(struct rn_quic_conn *c);
 
 #define RN_QUIC_MTU_PROBES 16u /* sizes that one search may try */
 

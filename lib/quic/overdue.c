@@ -210,8 +210,12 @@ static bool has_call(const struct rn_quic_conn *c, bool (*fits)(const struct rn_
   return false;
 }
 
-/* Silence may mean an outage or an exit. Clients often exit or rest before they have acknowledged
- * their last response, and would make every stop slow. Proxies do not. */
+static bool lacks_response(const struct rn_quic_conn *c) {
+  return brief_streams_wait(c, 0, c->untaken_id) || has_call(c, is_unacked);
+}
+
+/* Silence may mean an outage or an exit. Clients often exit before they have acknowledged their
+ * last response, and their machine then mostly reports the closed port. Proxies do not exit. */
 void rn_quic_drain(struct rn_quic *q) {
   if (q->takes_none)
     return;
@@ -230,13 +234,17 @@ void rn_quic_drain_takes(struct rn_quic_stream *s) {
   s->conn->is_owed = true;
 }
 
+/* An outage may last for half of the idle timeout. The client then needs a moment more. */
 bool rn_quic_drain_waits(const struct rn_quic *q) {
-  const bool is_early = clock_ns(q) < q->drain_ns + RN_QUIC_SILENT_NS;
-  for (const struct rn_quic_conn *c = q->conns; c < q->conns + q->conn_fresh; c++) {
-    if (c->state == CONN_READY && c->server &&
-        (is_early || c->is_owed || c->heard_ns > q->drain_ns) &&
-        (brief_streams_wait(c, 0, c->untaken_id) || has_call(c, is_unacked)))
-      return true;
+  const bool is_early = clock_ns(q) < q->drain_ns + q->cfg.idle_timeout_ns / 2 + RN_QUIC_SILENT_NS;
+  bool waits = false;
+  for (struct rn_quic_conn *c = q->conns; c < q->conns + q->conn_fresh && !waits; c++) {
+    if (c->state != CONN_READY || !c->server)
+      continue;
+    if (c->is_owed || c->heard_ns > q->drain_ns)
+      waits = lacks_response(c);
+    else if (is_early && !c->has_exited && lacks_response(c))
+      waits = !(c->has_exited = mtu_port_is_closed(c));
   }
-  return false;
+  return waits;
 }

@@ -91,7 +91,7 @@ enum conn_state {
 struct mtu_hint {
   struct rn_addr remote;
   uint64_t at_ns;
-  uint16_t too_long; /* payloads from this length on do not get through */
+  uint16_t too_long; /* payloads from this length on do not get through; 0: the port is closed */
   bool shortest;     /* one byte less is said to get through */
   bool quoted;       /* by ICMP: dcid has the quoted bytes that begin with the DCID */
   uint8_t dcid[NGTCP2_MAX_CIDLEN];
@@ -130,6 +130,7 @@ struct rn_quic_conn {
   bool steady : 1;          /* steady.h: found to be so, and nothing has happened since */
   bool cid_known : 1;       /* ngtcp2 has taken a packet for `cid`, and still has that ID */
   bool is_owed : 1;         /* overdue.c: it awaited a response when the drain began */
+  bool has_exited : 1;      /* overdue.c: during a drain, its client's port is known to be closed */
   bool is_proxy : 1;        /* room.c: a call has named its caller */
   bool evicts : 1;          /* room.c: some of its streams are `evicted` */
   bool has_expired : 1;     /* lifetime.c: the client's certificate, as the server has found */
@@ -413,6 +414,8 @@ void liveness_note_sign(struct rn_quic *q, const struct rn_path *path);
 void liveness_dialled(struct rn_quic_conn *c);
 /* The idle timeout that holds (RFC 9000 section 10.1); 0: none. */
 uint64_t conn_idle_timeout_ns(const ngtcp2_conn *ng);
+/* The close for an error of ngtcp2. */
+void liveness_close_error(const struct rn_quic_conn *c, int liberr, ngtcp2_ccerr *out);
 /* These write and read rn_quic_close.untaken_id, as the reason phrase of a close. */
 void liveness_close_reason(const struct rn_quic_conn *c, ngtcp2_ccerr *out);
 void liveness_read_close(const struct rn_quic_conn *c, const ngtcp2_ccerr *e,

@@ -130,7 +130,15 @@ void rn_rpc_client_drop_stream(struct rn_rpc_client_call *c) {
   rn_quic_stream_stop(c->s, 0);
 }
 
+/* STOP_SENDING may overtake such a request, which would then be uploaded and run in vain. */
+static bool is_uploading(const struct rn_rpc_client_call *c) {
+  return c->s != NULL && c->blocks && !c->streaming &&
+         rn_quic_stream_queued(c->s) > RN_QUIC_FIRST_WINDOW;
+}
+
 void rn_rpc_client_cancel(struct rn_rpc_client_call *call) {
+  if (is_uploading(call))
+    rn_quic_stream_reset(call->s, 0);
   rn_rpc_client_drop_stream(call);
   rn_rpc_client_fail(call, RN_ERR_CANCEL, "Connection error: cancelled");
 }
@@ -140,7 +148,7 @@ static void say_expired(struct rn_rpc_client_call *c) {
   if (c->s == NULL || !c->blocks)
     return;
   rn_quic_stream_stop(c->s, RN_RESET_DEADLINE);
-  if (c->streaming && !c->ended)
+  if ((c->streaming && !c->ended) || is_uploading(c))
     rn_quic_stream_reset(c->s, RN_RESET_DEADLINE);
 }
 

@@ -217,6 +217,7 @@ static void note_error(struct rn_sys_udp_notes *n, const uint8_t *data) {
   struct sock_extended_err e;
   memcpy(&e, data, sizeof(e));
   n->by_icmp = e.ee_origin != SO_EE_ORIGIN_LOCAL;
+  n->has_no_port = e.ee_errno == ECONNREFUSED;
   n->mtu = e.ee_errno == EMSGSIZE ? e.ee_info : 0;
 }
 

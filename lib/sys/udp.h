@@ -98,8 +98,9 @@ struct rn_sys_udp_notes {
   uint32_t seg_bytes; /* of each datagram in the message; the last may be shorter */
   uint8_t ecn;
   /* For a message of the error queue: */
-  bool by_icmp; /* else this machine's kernel has refused the datagram */
-  uint32_t mtu; /* that the datagram has exceeded; 0: another error */
+  bool by_icmp;     /* else this machine's kernel has refused the datagram */
+  bool has_no_port; /* nothing listens where the datagram went */
+  uint32_t mtu;     /* that the datagram has exceeded; 0: another error */
 };
 
 /* What the kernel says about a received message of len bytes. */

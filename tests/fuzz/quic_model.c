@@ -154,6 +154,11 @@ uint8_t rn_quic_stream_peer_code(const struct rn_quic_stream *s) {
   (void)s;
   return 0;
 }
+const struct rn_quic_conn *rn_quic_conn_at(const struct rn_quic *q, uint32_t idx) {
+  static const struct rn_quic_conn any;
+  return (void)q, (void)idx, &any;
+}
+
 uint64_t rn_quic_conn_born_ns(const struct rn_quic_conn *c) {
   (void)c;
   return 0;

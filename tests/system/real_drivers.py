@@ -51,9 +51,13 @@ def serves_through_the_driver(world, model):
     node.start()
     both_queues_serve(node)
     calls(node, IP6)
-    for address in (IP4, IP6):
-        check(load(node, address, "--rate 8 --payload 500000 --duration 1 --connections 4")["errors"] == 0, f"large calls to {address} have failed")
-    check(node.total("port", "tx_frames") > 4096, "no ring has wrapped")
+
+    def rings_have_wrapped():  # a busy machine starts fewer calls in a second
+        for address in (IP4, IP6):
+            check(load(node, address, "--rate 8 --payload 500000 --duration 1 --connections 4")["errors"] == 0, f"large calls to {address} have failed")
+        return node.total("port", "tx_frames") > 4096
+
+    check(any(rings_have_wrapped() for _ in range(5)), "no ring has wrapped")
     check(node.stop() == 0, "the node ends with an error")
     check(not complaints(node), f"the driver complains: {complaints(node)}")
 

@@ -421,7 +421,8 @@ static void owned_mode_answers_echo6(void **state) {
   assert_true(frames_sums_ok(out));
 }
 
-/* The longest payload that the frame allows for 10.9.9.9 or 2001:db8:9::9. 0: not believed. */
+/* The longest payload that the frame allows for 10.9.9.9 or 2001:db8:9::9. 0: not believed;
+ * 1: the port is closed. */
 static uint32_t too_big(bool owned, const uint8_t *frame, uint32_t len) {
   const struct rn_net_if nif = frames_port(owned);
   struct rn_dgram d, quoted;
@@ -431,6 +432,7 @@ static uint32_t too_big(bool owned, const uint8_t *frame, uint32_t len) {
   if (rn_net_parse(&nif, &st, frame, len, &d, &m) != RN_NET_TOO_BIG ||
       !rn_icmp_too_big(&nif, &d, &quoted, &most_bytes))
     return 0;
+  most_bytes += most_bytes == 0;
   assert_string_equal(rn_addr_text(&quoted.path.remote, text),
                       d.path.local.family == 4 ? "10.9.9.9:40000" : "[2001:db8:9::9]:40000");
   assert_int_equal(quoted.len, 2);
@@ -455,7 +457,10 @@ static void packet_too_big_is_read_in_both_modes(void **state) {
     assert_int_equal(too_big(owned, f, echo4(f, "0304000000000578" QUOTED4("06", "0a000002"))), 0);
     assert_int_equal(too_big(owned, f, echo4(f, "0304000000000578" QUOTED4("11", "0a000003"))), 0);
     assert_int_equal(too_big(owned, f, echo4(f, "0304000000000000" QUOTED4("11", "0a000002"))), 0);
-    assert_int_equal(too_big(owned, f, echo4(f, "0303000000000578" QUOTED4("11", "0a000002"))), 0);
+    assert_int_equal(too_big(owned, f, echo4(f, "0301000000000578" QUOTED4("11", "0a000002"))), 0);
+    assert_int_equal(too_big(owned, f, echo4(f, "0303000000000000" QUOTED4("11", "0a000002"))), 1);
+    assert_int_equal(too_big(owned, f, icmp6(f, "2001:db8::9", "2001:db8::2", 64,
+                                             "0104000000000000" QUOTED6("0002"))), 1);
     assert_int_equal(too_big(owned, f, echo4(f, "0304000000000578" "450005dc")), 0);
     assert_int_equal(too_big(owned, f, icmp6(f, "2001:db8::9", "2001:db8::2", 64,
                                              "0200000000000578" QUOTED6("0002"))), 1400 - 48);

@@ -26,6 +26,7 @@ void rn_quic_stream_set_user(struct rn_quic_stream *s, void *user) { s->user = u
 void *rn_quic_stream_user(const struct rn_quic_stream *s) { return s->user; }
 void rn_quic_stream_stop(struct rn_quic_stream *s, uint64_t code) {}
 void rn_quic_stream_reset(struct rn_quic_stream *s, uint64_t code) {}
+uint64_t rn_quic_stream_queued(const struct rn_quic_stream *s) { return 0; }
 int rn_quic_stream_write(struct rn_quic_stream *s, const void *data, size_t len, bool fin) {
   return RN_OK;
 }

@@ -4,6 +4,7 @@
 
 #include "forward_world.h"
 #include "quic/overdue.h"
+#include "quic/quic_priv.h"
 #include "rpc/server_priv.h"
 
 #define ITEMS 20000u /* of count_stream: 300 KB */
@@ -235,19 +236,44 @@ TEST_WITH(an_answer_counts_as_unsent_until_its_last_byte_has_left, setup, teardo
   expect_end(&o, (size_t)6 * ITEMS, RN_OK);
 }
 
-TEST_WITH(a_client_that_exits_with_its_response_does_not_hold_a_drain, setup, teardown) {
-  struct rn_quic *q = world->dir.base.q;
-  struct outcome o = { 0 };
-  call(&o, "echo", "x", 1);
-  while (o.done == 0)
+/* The client has its response, but its acknowledgement is lost in an outage of that length. */
+static void drain_after_response(struct outcome *o, uint64_t outage_ms) {
+  call(o, "echo", "x", 1);
+  while (o->done == 0)
     run_ms(1);
   const uint64_t now_ns = net_now(world->net);
-  world->client.host->link.holes[0] = (struct net_hole){ now_ns, now_ns + 4000 * MS };
+  world->client.host->link.holes[0] = (struct net_hole){ now_ns, now_ns + outage_ms * MS };
   run_ms(100);
-  rn_quic_drain(q);
-  assert_true(rn_quic_drain_waits(q));
+  rn_quic_drain(world->dir.base.q);
+  assert_true(rn_quic_drain_waits(world->dir.base.q));
+}
+
+TEST_WITH(a_drain_waits_for_a_silent_client_as_long_as_an_outage_may_last, setup, teardown) {
+  struct outcome o = { 0 };
+  drain_after_response(&o, 19000);
+  run_ms(15000);
+  assert_true(rn_quic_drain_waits(world->dir.base.q));
   run_ms(3100);
+  assert_false(rn_quic_drain_waits(world->dir.base.q));
+  run_ms(9000);
+  forget(&o);
+}
+
+TEST_WITH(a_client_whose_port_is_closed_does_not_hold_a_drain, setup, teardown) {
+  struct rn_quic *q = world->dir.base.q;
+  struct outcome o = { 0 };
+  drain_after_response(&o, 4000);
+  struct rn_quic_conn *c = q->conns;
+  while (!c->server)
+    c++;
+  uint8_t quote[1 + NGTCP2_MAX_CIDLEN] = { 0x40 };
+  const struct rn_dgram quoted = { .data = quote, .len = sizeof(quote), .path = c->path };
+  rn_quic_mtu_reported(q, &quoted, 0);
+  assert_true(rn_quic_drain_waits(q)); /* it has not quoted our datagram */
+  const ngtcp2_cid *dcid = ngtcp2_conn_get_dcid(conn_ng(c));
+  memcpy(quote + 1, dcid->data, dcid->datalen);
+  rn_quic_mtu_reported(q, &quoted, 0);
   assert_false(rn_quic_drain_waits(q));
-  run_ms(6000);
+  run_ms(9000);
   forget(&o);
 }
