@@ -200,6 +200,9 @@ const struct rn_cluster_foreigner *rn_cluster_foreigner(const struct rn_cluster 
 const struct rn_cluster_unmet *rn_cluster_unmet(const struct rn_cluster *c, uint64_t now_ns);
 /* Health score: 0 is healthy, up to RN_HEALTH_MAX (cluster/suspicion.h). */
 uint32_t rn_cluster_health(const struct rn_cluster *c);
+/* Whether this node's first comparison of tables is under way. Once asked, that comparison also
+ * fetches the members that have failed or left. */
+bool rn_cluster_learns_table(struct rn_cluster *c);
 /* Whether many members are unreachable, as of the last round; valid as long as c. */
 const struct rn_partition *rn_cluster_partition(const struct rn_cluster *c);
 /* Whether the member is a node of this implementation. */

@@ -42,6 +42,7 @@ struct compare {
   uint32_t changes;       /* of members, in this round */
   uint64_t burst_round;   /* a burst of changes lasts until this round */
   bool informed;          /* one comparison has come to its end */
+  bool wants_gone;        /* rn_cluster_learns_table */
   bool taking;            /* the updates of a Sync are being applied */
   struct {
     const struct rn_member *member; /* NULL: free */

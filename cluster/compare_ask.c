@@ -72,6 +72,12 @@ void rn_compare_plan(struct rn_cluster *c, uint64_t now_ns) {
     s->due_ns = now_ns + c->cfg.interval_ns / PAUSE_PARTS;
 }
 
+bool rn_cluster_learns_table(struct rn_cluster *c) {
+  struct compare *s = &c->compare;
+  s->wants_gone = true;
+  return !s->informed && (s->peer != NULL || s->due_ns != UINT64_MAX);
+}
+
 void rn_compare_gone(struct rn_cluster *c, const struct rn_member *member) {
   struct compare *s = &c->compare;
   if (s->peer == member)
@@ -179,7 +185,8 @@ static bool take_sum(struct rn_cluster *c, struct rn_bin_reader *r, uint64_t now
   struct compare_draft d;
   if (r->err != RN_OK)
     return false;
-  if (sum == rn_members_digest(c->members)->all) {
+  /* No sum covers the members that have gone, and a new director has to know them. */
+  if (sum == rn_members_digest(c->members)->all && (s->informed || !s->wants_gone)) {
     rn_rumors_shared(&c->rumors, s->peer);
     finish(c);
   } else if (s->patient) {
@@ -202,7 +209,8 @@ static bool take_sum(struct rn_cluster *c, struct rn_bin_reader *r, uint64_t now
 static bool take_sums(struct rn_cluster *c, struct rn_bin_reader *r) {
   struct compare *s = &c->compare;
   for (uint32_t i = 0; i < 1u << s->groups.bits; i++)
-    if (rn_bin_u64(r) != rn_digest_sum(rn_members_digest(c->members), s->groups.bits, i))
+    if (rn_bin_u64(r) != rn_digest_sum(rn_members_digest(c->members), s->groups.bits, i) ||
+        (s->wants_gone && !s->informed))
       s->groups.marked[i / 8] |= (uint8_t)(1u << i % 8);
   s->next_key = 0;
   s->wanted.count = s->wanted.done = s->offered.count = s->offered.done = 0;

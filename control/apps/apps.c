@@ -443,13 +443,13 @@ int rn_apps_new(uv_loop_t *loop, int fd, struct rn_node *n, const uint32_t *user
   a->users = users;
   a->fd = fd;
   a->silence_ms = SILENCE_MS;
-  a->listener.data = a->retry.data = a->deposit.data = a;
+  a->listener.data = a->retry.data = a->deposit.data = a->offer.data = a;
   /* generation and job start at random values, to differ from those of earlier control processes.
    * Late messages may still be about the attachments of those processes. */
   if (getrandom(&a->generation, sizeof(a->generation), 0) != sizeof(a->generation) ||
       getrandom(&a->job, sizeof(a->job), 0) != sizeof(a->job) ||
       uv_timer_init(loop, &a->retry) != 0 || uv_timer_init(loop, &a->deposit) != 0 ||
-      uv_poll_init(loop, &a->listener, fd) != 0 ||
+      uv_timer_init(loop, &a->offer) != 0 || uv_poll_init(loop, &a->listener, fd) != 0 ||
       uv_poll_start(&a->listener, UV_READABLE, on_listener) != 0)
     return RN_ERR_SYS;
   n->apps = a;

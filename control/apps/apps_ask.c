@@ -281,6 +281,7 @@ static void served(struct rn_app *app) {
   rn_apps_remember(app->apps->node, app->method);
   app->method = NULL;
   rn_apps_settle_tags(app->apps);
+  rn_apps_settle_offer_soon(app->apps); /* calls may be waiting at directors */
   say_done(app, number);
 }
 

@@ -147,6 +147,7 @@ struct rn_apps {
   uv_poll_t *channel; /* NULL: closed */
   uv_timer_t retry;   /* runs while something is unsent or untold, or lcores have to be woken */
   uv_timer_t deposit;
+  uv_timer_t offer;    /* rn_apps_settle_offer_soon */
   uint64_t deposit_ns; /* the time that the last parcel took to pack */
   bool deposit_is_due; /* rpcnetd's parcel is out of date */
   bool ready;          /* the data plane takes regions */
@@ -267,6 +268,8 @@ void rn_apps_settle_tags(struct rn_apps *a);
 /* Announces which methods this node has (cluster/balance/offer.h), once an application has served
  * one. A node with plugins or routes does not: control does not know their methods. */
 void rn_apps_settle_offer(struct rn_apps *a);
+/* The same in a moment, so that the methods of a new service make one announcement. */
+void rn_apps_settle_offer_soon(struct rn_apps *a);
 /* Checks places, shares and the bit masks of lcores, for tests. RN_OK or RN_ERR_STATE. */
 int rn_apps_check(const struct rn_apps *a);
 

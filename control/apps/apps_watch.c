@@ -289,6 +289,13 @@ void rn_apps_settle_offer(struct rn_apps *a) {
   settle_leaving(a, &now, said_leaving);
 }
 
+static void on_offer_due(uv_timer_t *t) { rn_apps_settle_offer(t->data); }
+
+void rn_apps_settle_offer_soon(struct rn_apps *a) {
+  enum { QUIET_MS = 50 };
+  (void)uv_timer_start(&a->offer, on_offer_due, QUIET_MS, 0);
+}
+
 void rn_apps_withdraw_tags(struct rn_node *n, const struct rn_config *before) {
   struct rn_apps *a = n->apps;
   if (a == NULL || !a->tagged)

@@ -25,6 +25,8 @@
 #define REFRESH_MOST_NS   UINT64_C(1000000000)
 /* Where no worker of a route is known, the lcores keep the old ones for this many times hold_ns. */
 #define KEEP_HOLDS 10u
+/* A director without a past waits this long at most for the table of another member. */
+#define LEARNS_NS UINT64_C(1000000000)
 /* A route that had no worker for this long is reported in the log. */
 #define EMPTY_NS UINT64_C(5000000000)
 /* A director that has just started, and knows no worker, turns clients away for this long. */
@@ -44,10 +46,12 @@ struct rn_directory {
   uint32_t route_count;
   uint32_t get_worker; /* RN_ROUTE_NONE: is not served */
   bool changed;
-  bool is_fresh;          /* the lcores have just started, and have seen no member go */
-  uint64_t hold_until_ns; /* until then we learn the members, and make no snapshots */
-  uint64_t not_before_ns; /* of the next refresh by a tick; at least hold_until_ns */
-  uint64_t refresh_ns;    /* the longer pause of a large cluster, which delays no sending */
+  bool is_fresh;    /* the lcores have just started, and have seen no member go */
+  bool has_no_past; /* it has started without members, and has yet to learn which have gone */
+  uint64_t learns_until_ns; /* with has_no_past: the latest time of its first workers */
+  uint64_t hold_until_ns;   /* until then we learn the members, and make no snapshots */
+  uint64_t not_before_ns;   /* of the next refresh by a tick; at least hold_until_ns */
+  uint64_t refresh_ns;      /* the longer pause of a large cluster, which delays no sending */
   /* Until then, an lcore is not told that a route has no workers: we may not know them yet. */
   uint64_t keep_until_ns;
   uint64_t retry_ns;   /* when lcores whose ring was full are told again; UINT64_MAX: none was */
@@ -247,6 +251,25 @@ static void await_absent(struct rn_directory *d, const struct rn_members *m) {
   for (uint32_t i = 0; i < rn_members_count(m); i++) {
     if (rn_members_at(m, i)->state >= RN_SWIM_FAILED)
       rn_directory_await(d, rn_members_at(m, i));
+  }
+}
+
+/* Otherwise the first workers would make a method unknown whose own workers are restarting. */
+void rn_directory_learn(struct rn_directory *d, struct rn_cluster *c, uint64_t now_ns) {
+  const struct rn_members *m = rn_cluster_members(c);
+  d->has_no_past |= d->is_fresh && rn_members_count(m) == 1;
+  if (!d->has_no_past)
+    return;
+  const bool learns = rn_cluster_learns_table(c);
+  if (rn_members_count(m) == 1)
+    return;
+  if (d->learns_until_ns == 0)
+    d->learns_until_ns = now_ns + LEARNS_NS;
+  if (!learns) {
+    d->has_no_past = false;
+    d->is_fresh = true;
+  } else if (now_ns < d->learns_until_ns && d->not_before_ns < now_ns + REFRESH_NS) {
+    d->not_before_ns = now_ns + REFRESH_NS;
   }
 }
 

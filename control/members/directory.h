@@ -43,6 +43,9 @@ void rn_directory_leaver(struct rn_directory *d, const struct rn_member *member)
  * members. For a route without a known worker, they keep them ten times as long. hold_ns is 0 if
  * the lcores have no snapshots. */
 void rn_directory_serving(struct rn_directory *d, uint64_t now_ns, uint64_t hold_ns);
+/* Lets a director that has started without members learn which have gone. Call it before each
+ * rn_directory_tick. */
+void rn_directory_learn(struct rn_directory *d, struct rn_cluster *c, uint64_t now_ns);
 /* Makes and publishes the snapshots that are due. m: the members. Call it often. */
 void rn_directory_tick(struct rn_directory *d, const struct rn_members *m, uint64_t now_ns);
 /* When the next snapshot is due. UINT64_MAX: none is. */

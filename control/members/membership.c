@@ -158,6 +158,7 @@ static void settle(struct rn_membership *g) {
   rn_cluster_spread(g->cluster, now);
   uint64_t next = rn_cluster_next_ns(g->cluster);
   if (g->directory != NULL) {
+    rn_directory_learn(g->directory, g->cluster, now);
     rn_directory_tick(g->directory, rn_cluster_members(g->cluster), now);
     const uint64_t due = rn_directory_next_ns(g->directory);
     next = due < next ? due : next;

@@ -147,7 +147,7 @@ class Fleet(contextlib.ExitStack):
         def offer(node, worker):
             return node.members().get(worker.id, {}).get("tags", {}).get("rpcnet.methods")
 
-        time.sleep(1.1)  # a node renews its offer of methods once a second
+        time.sleep(1.1)  # earlier versions renew their offer of methods once a second
         until(lambda: all(offer(director, node) == offer(node, node) for director in directors for node in workers),
               PATIENCE_S, "the directors know the offers", 0.2)
 

@@ -28,6 +28,9 @@ def serve(name):
         if request == b"long":
             os.write(1, b"began\\n")
             await asyncio.Event().wait()
+        if request == b"slow":
+            os.write(1, b"began\\n")
+            await asyncio.sleep(1)
         running[name] += 1
         await asyncio.sleep(0.005)
         running[name] -= 1
@@ -163,6 +166,42 @@ async def no_call_waits_behind_one_that_has_lost_the_last_marked_handler(fleet, 
     pause_s = max(await asyncio.gather(*others))
     check(error.may_have_run and error.code.name == "UNAVAILABLE" and "began" not in fleet.services[other][0].log(), repr(error))
     check(took_s < timely(1) and pause_s < timely(0.75), f"the call failed after {took_s:.2f} s, and others waited for {pause_s:.2f} s")
+
+
+@case
+async def a_director_without_a_past_awaits_a_worker_that_restarts(fleet):
+    import rpcnet
+
+    absent = fleet.add_worker(sys.executable, "-B", "-c", SERVICE.replace('serve("quick")', 'serve("own")'))
+    present = fleet.add_worker(*COMMAND)
+    fleet.start("counted")
+    fleet.world.place().move_in()
+    check(absent.stop() == 0, "the drain has failed")
+    until(lambda: present.members()[absent.id]["state"] != "alive", PATIENCE_S, "the other worker hears of it")
+    fleet.director.kill()
+    Path(fleet.director.directory, "run/members").unlink(missing_ok=True)
+    fleet.director.configure(cluster={"seeds": [present.addr]})
+    fleet.director.start()
+    client = client_of(fleet)
+    job = asyncio.create_task(client.call("own", "", timeout=PATIENCE_S))
+    await client.call("quick", "")
+    (error,) = await asyncio.gather(client.call("foo.bar", ""), return_exceptions=True)
+    check(isinstance(error, rpcnet.Error) and error.code.name == "UNIMPLEMENTED", repr(error))
+    later = asyncio.create_task(client.call("own", "", timeout=PATIENCE_S))
+    await asyncio.to_thread(absent.start)
+    fleet.serve(absent)
+    await asyncio.gather(job, later)
+
+
+@long_case
+async def a_client_that_was_killed_does_not_hold_a_drain(fleet):
+    worker, service = start(fleet)
+    script = f"import rpcnet; rpcnet.Client({worker.addr!r}, server_name='localhost').call('quick', 'slow')"
+    client = fleet.program("client", fleet.world.place(), sys.executable, "-B", "-c", script)
+    await eventually(lambda: "began" in service.log(), "the job begins")
+    client.process.kill()
+    await eventually(lambda: not worker.total("rpc", "calls"), "the job ends")
+    check(worker.stop(10) == 0, "the drain has waited for the client")
 
 
 if __name__ == "__main__":
