@@ -11,7 +11,6 @@
 #define QUEUED_WAITS  20u
 #define LASTING_NS    (1000 * MS_NS)
 #define BACKLOG_NS    (10000 * MS_NS)
-#define REMEMBERED_NS (120000 * MS_NS)
 
 static uint64_t since(uint64_t then_ns, uint64_t now_ns) {
   return now_ns > then_ns ? now_ns - then_ns : 0;
@@ -44,18 +43,11 @@ enum rn_silence rn_lateness_silent(struct rn_lateness *l, uint16_t worker, uint6
     l->crowded_to_ns = now_ns;
     return RN_SILENCE_CROWDED;
   }
-  if (recovering)
+  if (recovering || l->mean_ns == 0)
     return RN_SILENCE_CROWDED;
-  if (l->mean_ns == 0)
-    return RN_SILENCE_ALONE;
   if (2 * result_ns >= waited_ns && 3 * l->mean_ns <= 2 * result_ns)
     return RN_SILENCE_QUEUED;
   return is_clear ? RN_SILENCE_CLEAR : RN_SILENCE_CLOSE;
-}
-
-bool rn_lateness_was_crowded(const struct rn_lateness *l, uint64_t now_ns) {
-  return since(l->crowded_from_ns, l->crowded_to_ns) >= LASTING_NS &&
-         since(l->crowded_to_ns, now_ns) < REMEMBERED_NS;
 }
 
 void rn_silences_add(struct rn_silences *s, enum rn_silence kind, bool suspect, uint64_t begin_ns,
@@ -77,5 +69,5 @@ bool rn_silences_convict(const struct rn_silences *s, uint64_t now_ns) {
   const uint64_t mute_ns = s->row >= ROW_LEAST ? since(s->row_end_ns, now_ns) : 0;
   if (s->kind == RN_SILENCE_CLEAR)
     return mute_ns >= PAUSE_NS || since(s->suspect_ns, now_ns) >= lasting_ns;
-  return s->kind != RN_SILENCE_ALONE && mute_ns >= lasting_ns;
+  return mute_ns >= lasting_ns;
 }

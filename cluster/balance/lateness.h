@@ -5,7 +5,7 @@
  * calls of the same method:
  *
  *   their answers took longer                the call had too little time: it says nothing
- *   nearly all of them had no answer         the cluster is crowded: it says nothing
+ *   all or nearly all of them had no answer  the cluster is crowded: it says nothing
  *   else                                     it counts as an error (errors.h)
  *
  * Errors are independent of each other, but silences are not: one queue or one pause causes many.
@@ -26,7 +26,6 @@ struct rn_lateness {
 enum rn_silence {
   RN_SILENCE_SHORT,
   RN_SILENCE_CROWDED, /* now, or so lately that the worker may still have a backlog */
-  RN_SILENCE_ALONE,   /* there is nothing to compare it with yet */
   RN_SILENCE_QUEUED,  /* the worker's last result was slow already, as when a queue grows */
   RN_SILENCE_CLOSE,   /* the others answer within that time */
   RN_SILENCE_CLEAR,   /* they need only a small part of it, so they have room for more calls */
@@ -47,8 +46,6 @@ void rn_lateness_answered(struct rn_lateness *l, uint64_t begin_ns, uint64_t now
  * result_ns: what the worker's last result took. */
 enum rn_silence rn_lateness_silent(struct rn_lateness *l, uint16_t worker, uint64_t result_ns,
                                    uint64_t begin_ns, uint64_t now_ns);
-/* Whether the cluster was crowded for a while in the last minutes. */
-bool rn_lateness_was_crowded(const struct rn_lateness *l, uint64_t now_ns);
 
 /* Notes a silence that counts. suspect: the worker did much worse than the others before it. */
 void rn_silences_add(struct rn_silences *s, enum rn_silence kind, bool suspect, uint64_t begin_ns,

@@ -75,14 +75,10 @@ static void readmit(const struct answer *a) {
   compare_anew(a);
 }
 
-/* A worker without results may be silent only because of the load, which it then takes from the
- * others. */
 static bool may_eject(const struct answer *a) {
   method_survey(a->b, a->m, a->now_ns);
   const uint32_t lacking = a->m->lacking_count, out = a->m->failing_count;
   const uint32_t peers = a->b->eligible > lacking ? a->b->eligible - lacking : 0;
-  if (a->silent && rn_lateness_was_crowded(&a->m->lateness, a->now_ns))
-    return 2 * (out + 1) <= peers;
   return rn_track_may_eject(&a->r->track, out, peers);
 }
 
@@ -176,14 +172,18 @@ void method_replied(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_reply
     a.m = method_add(b, t->method, now_ns);
   if (a.m == NULL)
     return;
+  /* A peer's error in the life of this call belongs to a comparison that begins with it. */
+  const bool has_peer_failed = a.m->answers.errors > 0 && a.m->trouble_ns > t->begin_ns;
   if (trouble)
     b->trouble_ns = a.m->trouble_ns = now_ns;
   a.m->served |= reply != RN_BAL_UNKNOWN_METHOD;
   if (!trouble && !t->has_begun)
     rn_lateness_answered(&a.m->lateness, t->begin_ns, now_ns);
   a.r = record_find(b, a.m, it);
-  if (a.r == NULL && trouble)
-    a.r = record_add(b, a.m, it);
+  const bool is_first = a.r == NULL && trouble;
+  a.r = is_first ? record_add(b, a.m, it) : a.r;
+  if (is_first && a.r != NULL)
+    a.r->track.all_then.errors -= has_peer_failed;
   if (a.r == NULL) {
     a.m->answers.results += !trouble && !t->has_begun;
     a.m->answers.errors += reply == RN_BAL_ERROR;

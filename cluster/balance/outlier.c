@@ -41,10 +41,6 @@ int rn_outlier_config_check(const struct rn_outlier_config *cfg) {
   return RN_OK;
 }
 
-static void outlier_forget(struct rn_outlier *o) {
-  o->good[0] = o->good[1] = o->bad[0] = o->bad[1] = o->row = 0;
-}
-
 static void turn_window(struct rn_outlier *o, uint64_t half_ns, uint64_t now_ns) {
   if (now_ns < o->half_ns || now_ns - o->half_ns < half_ns)
     return;
@@ -69,7 +65,7 @@ static void eject(struct rn_outlier *o, const struct rn_outlier_config *cfg, enu
     o->times = forgiven < o->times ? o->times - (uint32_t)forgiven : 0;
   }
   move(o, ev);
-  outlier_forget(o);
+  o->good[0] = o->good[1] = o->bad[0] = o->bad[1] = o->row = 0;
   o->times += o->times < UINT32_MAX;
   /* By division: the product may not fit. */
   bool longest = o->times > cfg->eject_max_ns / cfg->eject_ns;

@@ -1,11 +1,11 @@
 /* cluster/balance/track.c */
 #include "cluster/balance/track.h"
 
+#include "util/minmax.h"
+
 #define EJECT_MAX_NS UINT64_C(30000000000)
 /* A probe fails when its errors in a row are less likely than this for a peer that is well. */
-#define BY_CHANCE_LEAST 0.05
-/* After this many errors of probes that were all as likely as the others' errors, it is back. */
-#define PROBE_ERRORS_MAX  32U
+#define BY_CHANCE_LEAST   0.05
 #define PAUSE_FROM_ERRORS 3U
 #define PAUSE_FIRST_NS    UINT64_C(500000000)
 #define PAUSE_DOUBLINGS   4U
@@ -30,7 +30,6 @@ void rn_track_renew(struct rn_track *t, struct rn_answers all) {
   t->answers = (struct rn_answers){ 0, 0 };
   t->all_then = all;
   t->by_chance = 1;
-  t->probe_errors = 0;
   t->suspect = false;
 }
 
@@ -89,7 +88,7 @@ enum rn_track_change rn_track_probed(struct rn_track *t, struct rn_answers all,
   t->by_chance = error ? t->by_chance * rn_answers_error_rate(others_of(t, all)) : 1;
   if (t->by_chance < BY_CHANCE_LEAST)
     return RN_TRACK_EJECT;
-  if (error ? ++t->probe_errors == PROBE_ERRORS_MAX : t->outlier.probed + 1U >= cfg->probes)
+  if (!error && t->outlier.probed + 1U >= cfg->probes)
     return RN_TRACK_READMIT;
   if (error)
     rn_outlier_probe_lost(&t->outlier);
@@ -107,5 +106,6 @@ uint64_t rn_track_paused_until_ns(const struct rn_track *t, struct rn_answers al
   if (is_peers_turn)
     return UINT64_MAX;
   const uint64_t better = all.results > t->row_results ? all.results - t->row_results : 0;
-  return t->picked_ns + (PAUSE_FIRST_NS << (better < PAUSE_DOUBLINGS ? better : PAUSE_DOUBLINGS));
+  const uint64_t repeats = rn_least(t->errors_in_row - PAUSE_FROM_ERRORS, PAUSE_DOUBLINGS);
+  return t->picked_ns + (PAUSE_FIRST_NS << rn_least(better, repeats));
 }

@@ -15,7 +15,6 @@ struct rn_track {
   uint64_t row_results; /* `all.results` at the first of its errors in a row */
   struct rn_outlier outlier;
   double by_chance; /* PROBING: how likely the last errors in a row are for a peer that is well */
-  uint8_t probe_errors;
   uint8_t errors_in_row; /* saturates */
   bool suspect;
   bool probe_may_last; /* it passes by running until outlier.until_ns */
@@ -54,7 +53,7 @@ static inline bool rn_track_may_eject(const struct rn_track *t, uint32_t out, ui
 
 /* A peer that fails at once is always free, and would get all calls. So a suspect with errors in a
  * row gets its next call only at this time; 0: at once. Errors alone may be due to the inputs, so
- * the pause grows only with the results of its peers. It ends once these suffice for a comparison.
+ * the pause doubles only with a further error and a peer's result. Enough of these results end it.
  * is_peers_turn: the last call was the suspect's too, and none waits. The result is then
  * UINT64_MAX, or rare calls would never reach a peer. */
 uint64_t rn_track_paused_until_ns(const struct rn_track *t, struct rn_answers all,

@@ -82,6 +82,7 @@ void apps_call_free(struct apps *a, struct app_call *c) {
 }
 
 void apps_call_free_place(struct apps *a, struct app_call *c) {
+  c->entry.vacated_ns = apps_now(a);
   rn_admission_vacate(&a->admission, &c->entry);
 }
 
@@ -223,7 +224,7 @@ static inline __attribute__((always_inline)) struct app_call *admit(struct rn_ca
   struct rn_entry *e = &c->entry;
   e->is_stream = c->is_stream = m->handler.kind == RN_HANDLER_STREAMING;
   const struct rn_context *x = rn_call_fields(rpc);
-  e->no_queue = (x->has & RN_HAS(NO_QUEUE)) != 0;
+  e->no_queue = c->is_dispatched = (x->has & RN_HAS(NO_QUEUE)) != 0;
   e->ticket = (uint32_t)x->ticket;
   e->w.since_ns = apps_now(a);
   e->w.deadline_ns = limit_ns;
@@ -268,8 +269,8 @@ static void on_claim(struct rn_call *rpc, const struct rn_handler *h, const stru
     c->entry.only_asks = !may_reserve;
     c->entry.ticket = claim->ticket;
     if (c->method->state == METHOD_SERVED &&
-        rn_admission_claim(&a->admission, &c->entry, claim->age_ns,
-                           rn_quic_conn_born_ns(rn_call_conn(rpc))) == RN_WAITS)
+        rn_admission_claim(&a->admission, &c->entry, rn_quic_conn_born_ns(rn_call_conn(rpc))) ==
+            RN_WAITS)
       return;
     apps_call_free(a, c);
   }

@@ -136,6 +136,7 @@ static inline int say_call(struct apps *a, struct attached *app, struct app_call
 
 static inline void note_given(struct apps *a, struct attached *app, struct app_call *c) {
   c->app = app;
+  c->entry.method->upload_ns = apps_now(a) - c->entry.placed_ns;
   c->entry.placed_ns = apps_now(a);
   rn_list_push_back(&app->calls, &c->node);
   rn_bitset_add(&a->polled, app->idx);

@@ -8,12 +8,21 @@ static struct rn_running_call timing_of(const struct app_call *c) {
                                    c->entry.w.is_silent };
 }
 
-static void add_calls_of(const struct attached *app, struct rn_horizon *h) {
-  for (const struct rn_list *n = app->calls.next; n != &app->calls; n = n->next) {
+static void add_list(const struct rn_list *calls, struct rn_horizon *h) {
+  for (const struct rn_list *n = calls->next; n != calls; n = n->next) {
     const struct app_call *c = RN_LIST_ENTRY(n, struct app_call, node);
     if (c->rpc != NULL)
       rn_horizon_add(h, timing_of(c));
   }
+}
+
+/* A drain also waits for the requests that are still arriving. */
+static void add_calls_of(const struct attached *app, struct rn_horizon *h) {
+  add_list(&app->calls, h);
+  add_list(&app->ready, h);
+  add_list(&app->coming, h);
+  for (const struct rn_list *n = app->owed.next; n != &app->owed; n = n->next)
+    rn_horizon_add(h, timing_of(RN_LIST_ENTRY(n, struct app_call, owed.node)));
 }
 
 /* ---- the node ---- */

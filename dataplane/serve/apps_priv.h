@@ -189,6 +189,7 @@ struct app_call {
   struct rn_retry retry;
   uint8_t past; /* enum app_call_past */
   bool is_stream;
+  bool is_dispatched;        /* by a director or a cluster client. Unlike no_queue, this stays */
   bool needs_mark;           /* only an attachment with the idempotent mark may run it */
   bool is_kept;              /* the params are kept, so the call can go to another attachment */
   bool stays_kept;           /* the params are not dropped when they are sent */

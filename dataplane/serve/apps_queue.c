@@ -1,5 +1,7 @@
 /* dataplane/serve/apps_queue.c: carries out what wait/admission.h decides: calls wait, start or are
  * refused, and claims are granted. An attachment is a thread there. */
+#include <string.h>
+
 #include "dataplane/serve/apps_priv.h"
 #include "quic/liveness.h"
 #include "quic/window.h"
@@ -264,6 +266,17 @@ static uint64_t least_rtt_ns(void *ctx, const struct rn_entry *e) {
   return rn_quic_conn_least_rtt_ns(rn_call_conn(call_at(e)->rpc));
 }
 
+/* A job may outlast its call, but seldom its connection. */
+static uint32_t origin(void *ctx, const struct rn_entry *e) {
+  const struct apps *a = ctx;
+  const struct rn_quic_conn *conn = rn_quic_conn_at(a->env->quic, e->w.client);
+  uint64_t ip[2];
+  if (!e->is_claim && !call_at(e)->is_dispatched && e->ticket == 0)
+    return rn_account_id(rn_account_id(a->env->lcore_idx, e->w.client), rn_quic_conn_born_ns(conn));
+  memcpy(ip, rn_quic_conn_remote(conn)->ip, sizeof(ip));
+  return rn_account_id(rn_account_id(0, ip[0]), ip[1]);
+}
+
 /* Half of the ring stays free for the items and cancellations of the calls that have begun. */
 static bool keeps_up(void *ctx, uint32_t thread) {
   struct apps *a = ctx;
@@ -308,6 +321,7 @@ void apps_queue_init(struct apps *a, void *shared) {
                                                .end = on_end,
                                                .rtt_ns = rtt_ns,
                                                .least_rtt_ns = least_rtt_ns,
+                                               .origin = origin,
                                                .keeps_up = keeps_up,
                                                .sleeps = sleeps,
                                                .has_many = has_many,

@@ -24,12 +24,12 @@ static bool take_count(struct rn_proxy *f, struct rn_dispatch_choice *c, uint32_
   const uint32_t count = job->counts + slot;
   if (job->most == 0 || slot == RN_LOAD_SLOTS_MAX)
     return job->most == 0;
-  if (rn_slots_free(slots, count, job->most, job->w.turn_ns) > 0 &&
+  if (rn_slots_free(slots, count, job->most, job->w.turn) > 0 &&
       rn_slots_take(slots, count, job->most)) {
     c->count = count;
     return true;
   }
-  (void)rn_slots_want(slots, count, job->most, job->w.turn_ns);
+  rn_slots_want(slots, count, job->most, job->w.turn);
   return false;
 }
 

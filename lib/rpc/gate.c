@@ -107,7 +107,7 @@ bool rn_claim_grant(struct rn_call *c, uint32_t calls) {
   uint8_t bytes[1 + 4 + RN_CLAIM_GRANT_BYTES] = { RN_BLOCK_EMPTY, RN_CLAIM_GRANT_BYTES };
   const size_t from = c->head == FIRST_BLOCK_SENT, to = calls > 0 ? sizeof(bytes) : 1;
   rn_wire_put_u32(bytes + 1 + 4, calls);
-  if (rn_quic_stream_write(c->s, bytes + from, to - from, false) != RN_OK)
+  if (to > from && rn_quic_stream_write(c->s, bytes + from, to - from, false) != RN_OK)
     return false;
   c->head = FIRST_BLOCK_SENT;
   c->has_run = calls > 0;

@@ -24,22 +24,18 @@ static void on_look(struct rn_timer *t) {
 static bool is_held(struct rn_queue_entry *w);
 static void on_refuse(struct rn_queue_entry *w, enum rn_verdict why);
 
-static bool was_passed(const struct rn_queue_entry *w) {
-  struct rn_wait_method *m = RN_LIST_ENTRY(w->queue, struct rn_wait_method, queue);
-  return admission_was_passed(m->admission, m);
-}
-
 void rn_admission_init(struct rn_admission *a, const struct rn_admission_params *p) {
   a->p = *p;
   a->queues.wheel = p->wheel;
+  a->queues.index.salt = admission_now(a);
   a->queues.share = p->waiting;
   a->queues.is_held = is_held;
   a->queues.refuse = on_refuse;
-  a->queues.was_passed = was_passed;
   rn_timer_init(&a->look, on_look);
   rn_list_init(&a->hungry);
   rn_list_init(&a->ticketed);
   rn_slots_init(&a->slots, &p->slots);
+  a->queues.accounts = a->slots.accounts;
 }
 
 void rn_wait_method_init(struct rn_wait_method *m, struct rn_admission *a) {
@@ -50,10 +46,6 @@ void rn_wait_method_init(struct rn_wait_method *m, struct rn_admission *a) {
   rn_list_init(&m->waiting_claims);
   rn_list_init(&m->granted);
   rn_list_init(&m->hungry);
-}
-
-static void note_job(struct rn_wait_method *m, uint64_t took_ns) {
-  m->job_ns = m->job_ns != 0 ? (15 * m->job_ns + took_ns) / 16 : took_ns;
 }
 
 /* ---- leaving ---- */
@@ -69,8 +61,8 @@ static void waits_no_more(struct rn_admission *a, struct rn_entry *e) {
     rn_list_remove(&m->hungry);
 }
 
-static struct rn_claimant *claimant_of(struct rn_admission *a, const struct rn_entry *e) {
-  return &a->claimants[e->w.client % RN_CLAIMANTS];
+static uint64_t *lapsed_ns(struct rn_admission *a, const struct rn_entry *e) {
+  return &a->lapsed_ns[e->w.client % RN_CLAIMANTS];
 }
 
 static __attribute__((noinline)) void withdraw(struct rn_admission *a, struct rn_entry *e) {
@@ -81,9 +73,12 @@ static __attribute__((noinline)) void withdraw(struct rn_admission *a, struct rn
     rn_wheel_cancel(a->p.wheel, &e->timer);
     rn_list_remove(&e->node);
     e->method->promised -= e->room;
-    if (ticket_close(a, e) && e->has_thread &&
-        admission_now(a) - e->placed_ns > BACKLOG_NS + rn_least(4 * e->w.rtt_ns, RN_GRANT_NS / 4))
-      claimant_of(a, e)->has_lapsed = true;
+    const uint64_t held_ns = e->has_thread ? admission_now(a) - e->placed_ns : 0;
+    const bool is_unused = ticket_close(a, e);
+    if (is_unused && held_ns > BACKLOG_NS + rn_least(4 * e->w.rtt_ns, RN_GRANT_NS / 4))
+      *lapsed_ns(a, e) = admission_now(a);
+    e->w.paid_us = is_unused || !e->has_thread ? e->w.paid_us : 0; /* or its call settles that */
+    rn_queue_settle(&e->method->queue, &e->w, held_ns, 0);
   }
   a->slots.is_due |= e->state != RN_ENTRY_NEW;
 }
@@ -152,7 +147,8 @@ void rn_admission_answered(struct rn_admission *a, const struct rn_entry *e) {
       return;
   }
   rn_overload_answered(overload_of(a, m));
-  note_job(m, m->freed_ns - e->placed_ns);
+  const uint64_t took_ns = m->freed_ns - e->placed_ns;
+  m->job_ns = m->job_ns != 0 ? (15 * m->job_ns + took_ns) / 16 : took_ns;
   rn_limit_answered(&m->limit, sample_of(e), m->freed_ns);
 }
 
@@ -172,10 +168,6 @@ void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e) {
   a->stats.expired += missed && !ran;
   if (ran)
     rn_admission_failed(a, e);
-  /* The queue has made it late, and its job would have taken longer still. */
-  if (ran && missed && 16 * (e->placed_ns - e->w.since_ns) >= now_ns - e->w.since_ns &&
-      now_ns - e->placed_ns > m->job_ns)
-    note_job(m, (now_ns - e->placed_ns) * 3 / 2);
   /* A hidden queue of short jobs moves, and its calls are mute. Subscriptions and long polls differ
    * in that. */
   const bool is_still = m->freed_ns < e->w.since_ns && m->job_ns < (now_ns - e->w.since_ns) / 2;
@@ -198,19 +190,14 @@ static uint64_t moves_until_ns(const struct rn_wait_method *m) {
   return m->freed_ns + BACKLOG_NS + 2 * m->job_ns;
 }
 
-static bool outlasts_least_trips(const struct rn_admission *a, const struct rn_entry *e,
-                                 uint64_t job_ns) {
-  return job_ns > BACKLOG_TRIPS * TRIP_MORE_NS && a->p.ops->least_rtt_ns != NULL &&
-         job_ns > BACKLOG_TRIPS * (a->p.ops->least_rtt_ns(a->p.ctx, e) + TRIP_MORE_NS);
-}
-
 /* How many calls of e's dispatcher may wait here: what the method finishes in two round trips. */
 static uint32_t backlog_most(const struct rn_admission *a, const struct rn_entry *e) {
   struct rn_wait_method *m = e->method;
   const uint64_t trip_ns = a->p.ops->rtt_ns(a->p.ctx, e) + TRIP_MORE_NS;
-  const uint64_t job_ns = m->job_ns + 1;
-  if (m->freed_ns == 0 || m->limit.most != 0 || job_ns > BACKLOG_TRIPS * trip_ns ||
-      admission_now(a) >= moves_until_ns(m) || outlasts_least_trips(a, e, job_ns))
+  const uint64_t job_ns = m->upload_ns + m->job_ns + 1;
+  const uint64_t least_ns = a->p.ops->least_rtt_ns(a->p.ctx, e) + TRIP_MORE_NS;
+  if (m->freed_ns == 0 || m->limit.most != 0 || job_ns > BACKLOG_TRIPS * least_ns ||
+      admission_now(a) >= moves_until_ns(m))
     return 0;
   const uint64_t most = (2 * trip_ns * admission_size(a, m).slots + job_ns - 1) / job_ns;
   return most < UINT32_MAX ? (uint32_t)most : UINT32_MAX;
@@ -238,55 +225,52 @@ static void on_timer(struct rn_timer *t) {
     rn_wheel_set(a->p.wheel, t, moves_until_ns(e->method));
   } else if (!e->is_claim) {
     send_away(a, e, refusal(a, e, RN_TURNED_BACK));
-  } else if (e->state == RN_ENTRY_WAITING && rn_queue_has_moved(&e->method->queue, &e->w)) {
-    a->p.ops->grant(a->p.ctx, e);
-  } else if (e->state == RN_ENTRY_WAITING) {
+  } else if (e->state == RN_ENTRY_WAITING) { /* a job on another lcore may have cost less */
+    rn_queue_settle(&e->method->queue, &e->w, 0, 0);
+    a->slots.is_due = true;
     rn_wheel_set(a->p.wheel, t, now_ns + RN_QUEUE_LOOK_NS);
+    if (e->method->queue.clock->served_ns > e->w.since_ns)
+      a->p.ops->grant(a->p.ctx, e);
   } else if (!rn_wheel_excuse(a->p.wheel, t, RN_GRANT_NS)) {
     a->stats.unused++;
-    claimant_of(a, e)->has_lapsed = true;
+    *lapsed_ns(a, e) = admission_now(a);
     send_away(a, e, RN_SHED);
   }
 }
 
 /* ---- arriving ---- */
 
-static bool join(struct rn_admission *a, struct rn_entry *e, uint64_t turn_ns) {
+static bool join(struct rn_admission *a, struct rn_entry *e) {
   struct rn_wait_method *m = e->method;
   if (!rn_queue_make_room(&m->queue, &e->w))
     return false;
   (void)admission_threads(a, m);
-  if (m->queue.count == 0 && (m->pool == RN_SLOTS_NONE || !rn_slots_is_wanted(&a->slots, m->pool)))
-    rn_overload_forget(overload_of(a, m), admission_now(a));
   e->w.rtt_ns = a->p.ops->rtt_ns(a->p.ctx, e);
+  /* After a grant, the next claim of its dispatcher is on its way. */
+  if (m->queue.count == 0 &&
+      (m->pool == RN_SLOTS_NONE || !rn_slots_is_wanted(&a->slots, m->pool)) &&
+      admission_now(a) > m->queue.clock->served_ns + 4 * (e->w.rtt_ns + TRIP_MORE_NS)) {
+    rn_overload_forget(overload_of(a, m), admission_now(a));
+    m->queue.clock->began_ns = admission_now(a);
+  }
   e->state = RN_ENTRY_WAITING;
   rn_timer_init(&e->timer, on_timer);
   rn_list_init(&e->node);
-  rn_queue_join(&m->queue, &e->w, turn_ns);
+  rn_queue_join(&m->queue, &e->w, e->placed_ns != 0);
   if (rn_list_empty(&m->hungry))
     rn_list_push_back(&a->hungry, &m->hungry);
   a->slots.is_due = true;
   return true;
 }
 
-/* Any client can name any age. So a claim goes back only to its connection's last grant. */
-static uint64_t turn_of_claim(struct rn_admission *a, const struct rn_entry *e, uint64_t age_ns,
-                              uint64_t opened_ns) {
-  struct rn_claimant *c = claimant_of(a, e);
+enum rn_verdict rn_admission_claim(struct rn_admission *a, struct rn_entry *e, uint64_t opened_ns) {
   const uint64_t now_ns = admission_now(a);
-  if (c->granted_ns < opened_ns)
-    *c = (struct rn_claimant){ .granted_ns = rn_least(opened_ns, now_ns) };
-  if (backlog_most(a, e) > 0) /* it must not overtake the calls of earlier claims */
-    return now_ns;
-  return now_ns - rn_least(rn_least(age_ns, RN_CLAIM_AGE_NS), now_ns - c->granted_ns);
-}
-
-enum rn_verdict rn_admission_claim(struct rn_admission *a, struct rn_entry *e, uint64_t age_ns,
-                                   uint64_t opened_ns) {
-  const uint64_t now_ns = admission_now(a), turn_ns = turn_of_claim(a, e, age_ns, opened_ns);
+  e->opened_ns = opened_ns;
   e->is_claim = true;
-  e->w = (struct rn_queue_entry){ .since_ns = now_ns, .client = e->w.client };
-  if (!join(a, e, turn_ns))
+  e->w = (struct rn_queue_entry){ .since_ns = now_ns,
+                                  .client = e->w.client,
+                                  .origin = origin_of(a, e) };
+  if (!join(a, e))
     return RN_QUEUE_FULL;
   rn_list_push_back(&e->method->waiting_claims, &e->node);
   rn_wheel_set(a->p.wheel, &e->timer, now_ns + RN_QUEUE_LOOK_NS / 2);
@@ -338,17 +322,17 @@ static void use_grant(struct rn_admission *a, struct rn_entry *e, struct rn_entr
     e->among = claim->among;
     e->has_thread = true;
     claim->has_thread = false;
+    claim->w.paid_us = 0;
+    rn_queue_settle(&e->method->queue, &claim->w, admission_now(a) - claim->placed_ns, 0);
   }
-  claimant_of(a, e)->has_lapsed = false;
+  *lapsed_ns(a, e) = 0;
   claim->placed_ns = admission_now(a);
   send_away(a, claim, RN_PLACED);
 }
 
 static enum rn_verdict placed(const struct rn_admission *a, struct rn_entry *e) {
-  if (e->state == RN_ENTRY_NEW) { /* it has not waited */
-    e->w.turn_ns = e->w.since_ns;
-    e->w.used_ns = 0;
-  }
+  if (e->state == RN_ENTRY_NEW) /* it has not waited */
+    e->w.paid_us = 0;
   e->state = RN_ENTRY_PLACED;
   e->placed_ns = admission_now(a);
   return RN_PLACED;
@@ -358,6 +342,7 @@ static __attribute__((noinline)) enum rn_verdict arrive(struct rn_admission *a,
                                                         struct rn_entry *e) {
   struct rn_wait_method *m = e->method;
   struct rn_entry *claim = e->ticket == 0 ? grant_of(m, e->w.client) : NULL;
+  e->w.origin = claim != NULL ? claim->w.origin : origin_of(a, e);
   if (claim != NULL)
     use_grant(a, e, claim);
   const bool is_invited = claim != NULL || (e->ticket != 0 && ticket_redeem(a, e));
@@ -366,7 +351,12 @@ static __attribute__((noinline)) enum rn_verdict arrive(struct rn_admission *a,
   const struct rn_entry *first = rn_wait_method_first(m);
   const bool is_next = first == NULL || !rn_admission_is_due(a) ||
                        (first->is_claim && first->w.client == e->w.client);
-  if (e->has_thread || (!is_held(&e->w) && is_next && admission_take(a, e, e->w.since_ns)))
+  if (e->has_thread) { /* its claim has paid for it */
+    (void)placed(a, e);
+    e->w.paid_us = rn_queue_price_us(&m->queue, &e->w);
+    return RN_PLACED;
+  }
+  if (!is_held(&e->w) && is_next && admission_take(a, e, RN_TURN_NEW))
     return placed(a, e);
   a->stats.limited += m->limit.most != 0;
   if (rn_limit_is_for_all(&m->limit))
@@ -374,7 +364,7 @@ static __attribute__((noinline)) enum rn_verdict arrive(struct rn_admission *a,
   const uint32_t most = e->no_queue && !e->is_guest ? backlog_most(a, e) : UINT32_MAX;
   if (!e->is_for_backlog && (most == 0 || (!is_invited && backlog_of(m) >= most)))
     return refusal(a, e, RN_TURNED_BACK);
-  if (!join(a, e, e->w.since_ns))
+  if (!join(a, e))
     return refusal(a, e, RN_QUEUE_FULL);
   if (e->no_queue)
     rn_wheel_set(a->p.wheel, &e->timer, turned_back_ns(a, e));
@@ -386,33 +376,26 @@ static __attribute__((noinline)) enum rn_verdict arrive(struct rn_admission *a,
 enum rn_verdict rn_admission_call(struct rn_admission *a, struct rn_entry *e) {
   const struct rn_wait_method *m = e->method;
   if ((m->queue.count | m->promised | e->ticket) == 0 && !e->is_stream &&
-      admission_take(a, e, e->w.since_ns))
+      admission_take(a, e, RN_TURN_NEW))
     return placed(a, e);
   return arrive(a, e);
 }
 
 /* ---- feeding ---- */
 
-/* The calls of dispatchers and the direct ones are rivals, like those of two methods. */
-static uint16_t rival_key(const struct rn_wait_method *m, bool is_of_dispatcher) {
-  return (uint16_t)(2 * m->name_hash + is_of_dispatcher);
-}
-
 /* The claim has left the queue. */
 static void grant(struct rn_admission *a, struct rn_entry *e, uint32_t room) {
   const uint64_t now_ns = admission_now(a), rtt_ns = a->p.ops->rtt_ns(a->p.ctx, e);
   const uint32_t earlier = grants_of(e->method, e->w.client);
   e->is_for_backlog = backlog_most(a, e) > 0;
-  /* A backlog takes the slot sooner than the next call. A rival would take it for a whole job. */
-  const uint64_t rival_ns = rn_slots_rival_ns(&a->slots, rival_key(e->method, true));
+  /* A backlog takes the slot sooner than the next call, but a long job would take it for long. */
   const bool has_backlog =
-      e->is_for_backlog &&
-      rival_ns < now_ns - rn_least(now_ns, overload_of(a, e->method)->usual_ns);
+      e->is_for_backlog && overload_of(a, e->method)->usual_ns <= 4 * e->method->job_ns;
   if (e->has_thread &&
-      (e->only_asks || has_backlog || claimant_of(a, e)->has_lapsed || earlier > 0))
+      (e->only_asks || has_backlog || *lapsed_ns(a, e) > e->opened_ns || earlier > 0))
     admission_give(a, e);
   e->state = RN_ENTRY_GRANTED;
-  e->placed_ns = claimant_of(a, e)->granted_ns = now_ns;
+  e->placed_ns = now_ns;
   e->room = (uint16_t)(room < GRANT_ROOM_MOST ? room : GRANT_ROOM_MOST);
   e->method->promised += e->room;
   rn_list_push_back(&e->method->granted, &e->node);
@@ -428,12 +411,23 @@ static uint32_t backlog_room(const struct rn_wait_method *m, uint32_t most) {
   return has < most ? most - has : 0;
 }
 
+/* Other methods may know e's slots by another clock than its own. The calls of dispatchers and the
+ * direct ones are rivals, like those of two methods. */
+static void tell_clock(const struct rn_entry *e, struct rn_clock *clock, uint64_t now_ns) {
+  rn_clocks_align(e->method->queue.clock, clock);
+  rn_clock_served(clock, e->method->name_hash + (e->is_claim || e->no_queue), now_ns);
+}
+
 /* e has got a thread. A claim also learns of its part of the further room. */
 static void serve(struct rn_admission *a, struct rn_entry *e) {
   struct rn_wait_method *m = e->method;
   const uint64_t now_ns = admission_now(a);
+  if (e->has_slot)
+    tell_clock(e, &rn_slots_at(&a->slots, e->thread)->clock, now_ns);
+  if (e->group != 0)
+    tell_clock(e, &rn_slots_at(&a->slots, RN_THREADS + e->group)->clock, now_ns);
+  tell_clock(e, m->queue.clock, now_ns);
   rn_queue_serve(&e->w);
-  rn_slots_served(&a->slots, rival_key(m, e->is_claim || e->no_queue), now_ns);
   waits_no_more(a, e);
   if (!e->is_claim) {
     placed(a, e);
@@ -471,20 +465,9 @@ static bool refill_backlog(struct rn_admission *a, struct rn_wait_method *m) {
   return true;
 }
 
-/* The next call of a director is not here yet when a job ends, so its turn cannot go on. A method
- * with quick jobs goes ahead of the others instead, for as long as half of the slots take to come
- * free. */
-static uint64_t lead_ns(const struct rn_admission *a, struct rn_wait_method *m) {
-  const uint64_t usual_ns = overload_of(a, m)->usual_ns;
-  if (m->job_ns == 0 || RN_QUICK_PART * m->job_ns >= usual_ns)
-    return 0;
-  return 4 * usual_ns / rn_most(admission_size(a, m).slots, 2U);
-}
-
 static struct rn_queue_entry *choose(struct rn_admission *a, struct rn_wait_method *m) {
-  m->queue.rival_ns = rn_slots_rival_ns(&a->slots, rival_key(m, false));
   struct rn_queue_entry *w = rn_queue_choose(&m->queue, overload_of(a, m));
-  m->turn_ns = w != NULL ? w->turn_ns - rn_least(lead_ns(a, m), w->turn_ns) : UINT64_MAX;
+  m->turn = w != NULL ? w->turn : UINT64_MAX;
   return w;
 }
 
@@ -499,14 +482,13 @@ static bool feed_method(struct rn_admission *a, struct rn_wait_method *m) {
                     rn_overload_is_stale(&m->overload, w, 2, admission_now(a))))
     return false;
   struct rn_entry *e = RN_LIST_ENTRY(w, struct rn_entry, w);
-  if (admission_take(a, e, m->turn_ns)) {
+  if (admission_take(a, e, m->turn)) {
     serve(a, e);
     return true;
   }
   if (refill_backlog(a, m))
     return true;
-  if (admission_want(a, m, m->turn_ns))
-    m->queue.moved_ns = admission_now(a);
+  admission_want(a, m, m->turn);
   return false;
 }
 
@@ -519,7 +501,7 @@ static void sort_in(struct rn_admission *a, struct rn_list *list, struct rn_wait
   rn_list_remove(&m->hungry);
   struct rn_list *after = list->prev;
   (void)choose(a, m);
-  while (after != list && method_at(after)->turn_ns > m->turn_ns)
+  while (after != list && method_at(after)->turn > m->turn)
     after = after->prev;
   rn_list_push_front(after, &m->hungry);
 }
@@ -532,7 +514,7 @@ uint32_t rn_admission_feed(struct rn_admission *a) {
   a->is_tight = false;
   rn_slots_begin(&a->slots);
   for (struct rn_entry *claim; (claim = ticket_redeemed(a)) != NULL;) {
-    claimant_of(a, claim)->has_lapsed = false;
+    *lapsed_ns(a, claim) = 0;
     send_away(a, claim, RN_PLACED);
   }
   rn_list_append(&unfed, &a->hungry);

@@ -40,8 +40,7 @@
 #define RN_TICKETS                                                                                 \
   4096U /* if two grants meet in one of these, the second holds for its connection */
 
-#define RN_GRANT_NS     UINT64_C(1000000000)  /* a grant lasts this long, and four round trips */
-#define RN_CLAIM_AGE_NS UINT64_C(60000000000) /* a claim overtakes calls by at most this much */
+#define RN_GRANT_NS UINT64_C(1000000000) /* a grant lasts this long, and four round trips */
 
 enum rn_entry_state { RN_ENTRY_NEW, RN_ENTRY_WAITING, RN_ENTRY_GRANTED, RN_ENTRY_PLACED };
 
@@ -54,13 +53,14 @@ struct rn_wait_method {
   uint32_t name_hash; /* a hash of its name, the same on all lcores. The owner sets it */
   struct rn_limit limit;
   bool limits_silent; /* callers without a named deadline were among those that were late */
-  uint64_t job_ns;    /* a moving average of how long a call holds its slot */
+  uint64_t job_ns;    /* a moving average of how long a handler holds its slot */
+  uint64_t upload_ns; /* how long the last call held it before that. The owner sets it */
   uint32_t pool; /* the count of its first usable thread that declares slots, or RN_SLOTS_NONE */
   struct rn_overload overload; /* without a pool */
   struct rn_batch batch;       /* kept only while it has several threads */
   struct rn_pace pace;         /* the same; one for all of them */
   struct rn_queue queue;
-  uint64_t turn_ns;  /* of its next entry, when that was last chosen */
+  uint64_t turn;     /* of its next entry, when that was last chosen */
   uint64_t freed_ns; /* when its last call was answered */
   struct rn_admission *admission;
   struct rn_list waiting_claims, granted;
@@ -95,7 +95,8 @@ struct rn_entry {
   uint16_t at_thread; /* open calls of its thread, with itself; 0: the method had one thread */
   uint32_t extra;     /* further slots of the group that it holds */
   uint32_t among;     /* rn_limit_sample */
-  uint64_t placed_ns;
+  uint64_t placed_ns, opened_ns; /* the latter: of a claim's connection */
+  uint64_t vacated_ns;           /* the owner sets it with rn_admission_vacate */
   struct rn_queue_entry w;
   struct rn_timer timer; /* WAITING and GRANTED */
   struct rn_list node;   /* claim: in a list of its method */
@@ -105,8 +106,8 @@ struct rn_entry {
 struct rn_admission_ops {
   /* A call that has waited is PLACED at e->thread. */
   void (*start)(void *ctx, struct rn_entry *e);
-  /* A claim is GRANTED: its client may send e->room calls. Once before that, e->room may be 0:
-   * the claim is still WAITING, and other calls have got slots. */
+  /* A claim is GRANTED: its client may send e->room calls. Before that, e->room may be 0: the
+   * claim is still WAITING, and other calls have got slots. */
   void (*grant)(void *ctx, struct rn_entry *e);
   /* e has left. A call: RN_TURNED_BACK, RN_SHED, RN_EXPIRED or RN_QUEUE_FULL. A claim: RN_PLACED
    * if a call has used it. */
@@ -114,8 +115,11 @@ struct rn_admission_ops {
   /* The round-trip time to e's client. */
   uint64_t (*rtt_ns)(void *ctx, const struct rn_entry *e);
   /* The least one so far. The mean of a quiet connection is mostly that of delayed
-   * acknowledgements. NULL: the same as rtt_ns. */
+   * acknowledgements. */
   uint64_t (*least_rtt_ns)(void *ctx, const struct rn_entry *e);
+  /* A value for w.origin. A dispatcher's is that of its machine, because its claims and calls come
+   * on many connections. May be NULL. */
+  uint32_t (*origin)(void *ctx, const struct rn_entry *e);
   /* Whether a thread with at least `easy` open calls keeps up with reading them. */
   bool (*keeps_up)(void *ctx, uint32_t thread);
   /* Only `left` more calls can be opened. Whether e's client has that many streams already. */
@@ -161,10 +165,8 @@ struct rn_admission {
   struct rn_bitset open, on_trial; /* threads that take calls; rn_admission_try */
   struct rn_thread threads[RN_THREADS];
   uint32_t group_slots[RN_GROUPS];
-  struct rn_claimant {
-    uint64_t granted_ns;
-    bool has_lapsed; /* it has left a slot unused, and gets none reserved until it uses a grant */
-  } claimants[RN_CLAIMANTS]; /* by client */
+  /* By client: when it left a slot unused. It then gets none reserved until it uses a grant. */
+  uint64_t lapsed_ns[RN_CLAIMANTS];
   struct rn_queues queues;
 };
 
@@ -190,10 +192,8 @@ void rn_wait_method_retire(struct rn_wait_method *m, uint32_t thread);
 /* A call has come, or has left and needs a slot again. Any verdict but RN_UNSERVED. Unless it is
  * RN_PLACED or RN_WAITS, e is still NEW. */
 enum rn_verdict rn_admission_call(struct rn_admission *a, struct rn_entry *e);
-/* A claim has come, for a call whose turn was age_ns ago. Its connection exists since opened_ns.
- * RN_WAITS or RN_QUEUE_FULL. */
-enum rn_verdict rn_admission_claim(struct rn_admission *a, struct rn_entry *e, uint64_t age_ns,
-                                   uint64_t opened_ns);
+/* A claim has come. Its connection exists since opened_ns. RN_WAITS or RN_QUEUE_FULL. */
+enum rn_verdict rn_admission_claim(struct rn_admission *a, struct rn_entry *e, uint64_t opened_ns);
 
 /* How a call has ended for its caller, before rn_admission_leave. A handler may go on without its
  * caller, and so keeps its slot. */

@@ -30,15 +30,20 @@ static inline struct rn_overload *overload_of(const struct rn_admission *a,
   return m->pool != RN_SLOTS_NONE ? &rn_slots_at(&a->slots, m->pool)->overload : &m->overload;
 }
 
+/* An account belongs to one clock, and without declared slots each lcore has its own. */
+static inline uint32_t origin_of(const struct rn_admission *a, const struct rn_entry *e) {
+  const uint32_t origin = a->p.ops->origin != NULL ? a->p.ops->origin(a->p.ctx, e) : 0;
+  const bool is_shared = origin != 0 && e->method->declared.count != 0;
+  return is_shared ? origin
+                   : rn_account_id(a->slots.p.lcore_idx, origin != 0 ? origin : e->w.client);
+}
+
 /* Gives e the least busy thread that has all which e needs. False: there is none. */
-bool admission_take(struct rn_admission *a, struct rn_entry *e, uint64_t turn_ns);
+bool admission_take(struct rn_admission *a, struct rn_entry *e, uint64_t turn);
 /* Gives back e's thread and slots. */
 void admission_give(struct rn_admission *a, struct rn_entry *e);
-/* In a pass: tells the other lcores what the method waits for. Returns as rn_slots_want. */
-bool admission_want(struct rn_admission *a, struct rn_wait_method *m, uint64_t turn_ns);
-
-/* Whether a slot that the method waits for was given back since the last pass. */
-bool admission_was_passed(const struct rn_admission *a, struct rn_wait_method *m);
+/* In a pass: tells the other lcores what the method waits for. */
+void admission_want(struct rn_admission *a, struct rn_wait_method *m, uint64_t turn);
 /* e holds the slots of a claim at e->thread. Seats it there, or else gives them back. */
 void admission_inherit(struct rn_admission *a, struct rn_entry *e);
 

@@ -6,11 +6,13 @@
  * cache line would cost more than it saves. */
 #define SHARED_FROM_NS UINT64_C(500000)
 
-static uint32_t fewer(uint32_t a, uint32_t b) { return a < b ? a : b; }
+/* A director pays the average of its jobs. Or all its callers would wait whenever one of them has
+ * had a longer job by chance. */
+#define SMOOTHED_JOBS 16U
 
 void rn_admission_thread(struct rn_admission *a, uint32_t thread, struct rn_thread r) {
   r.open = a->threads[thread].open; /* a grant may outlast the number's last owner */
-  r.easy = fewer(r.easy, r.open_most);
+  r.easy = (uint32_t)rn_least(r.easy, r.open_most);
   r.own_slots = r.slots;
   a->threads[thread] = r;
   rn_bitset_remove(&a->on_trial, thread);
@@ -53,6 +55,9 @@ void admission_survey(const struct rn_admission *a, struct rn_wait_method *m) {
   const struct rn_bitset declared = rn_bitset_select(&m->declared, &m->usable, true);
   const uint32_t first = declared.count != 0 ? rn_bitset_first(&declared) : RN_SLOTS_NONE;
   m->pool = first != RN_SLOTS_NONE && m->groups[first] != 0 ? RN_THREADS + m->groups[first] : first;
+  m->queue.name = m->name_hash;
+  rn_queue_use_clock(&m->queue,
+                     m->pool != RN_SLOTS_NONE ? &rn_slots_at(&a->slots, m->pool)->clock : NULL);
 }
 
 void rn_admission_open(struct rn_admission *a, uint32_t thread, bool is_open) {
@@ -110,23 +115,21 @@ static inline bool has_room(struct rn_admission *a, uint32_t thread) {
   return keeps_up;
 }
 
-static inline uint32_t free_of_group(const struct rn_admission *a, uint32_t group,
-                                     uint64_t turn_ns) {
-  return group != 0 ? rn_slots_free(&a->slots, RN_THREADS + group, a->group_slots[group], turn_ns)
+static inline uint32_t free_of_group(const struct rn_admission *a, uint32_t group, uint64_t turn) {
+  return group != 0 ? rn_slots_free(&a->slots, RN_THREADS + group, a->group_slots[group], turn)
                     : UINT32_MAX;
 }
 
 static inline uint32_t free_of_thread(const struct rn_admission *a, uint32_t thread,
-                                      uint64_t turn_ns) {
+                                      uint64_t turn) {
   const uint32_t slots = a->threads[thread].slots;
-  return slots != 0 ? rn_slots_free(&a->slots, thread, slots, turn_ns) : UINT32_MAX;
+  return slots != 0 ? rn_slots_free(&a->slots, thread, slots, turn) : UINT32_MAX;
 }
 
 static inline bool can_take(struct rn_admission *a, const struct rn_wait_method *m, uint32_t thread,
-                            uint64_t turn_ns) {
+                            uint64_t turn) {
   return (!rn_bitset_has(&m->declared, thread) ||
-          (free_of_group(a, m->groups[thread], turn_ns) > 0 &&
-           free_of_thread(a, thread, turn_ns) > 0)) &&
+          (free_of_group(a, m->groups[thread], turn) > 0 && free_of_thread(a, thread, turn) > 0)) &&
          has_room(a, thread);
 }
 
@@ -136,14 +139,14 @@ static bool is_shared(const struct rn_admission *a, const struct rn_wait_method 
 
 /* RN_THREADS: none has room. On a tie, each lcore prefers another thread. */
 static inline uint32_t least_busy(struct rn_admission *a, const struct rn_wait_method *m,
-                                  const struct rn_bitset *threads, uint64_t turn_ns) {
+                                  const struct rn_bitset *threads, uint64_t turn) {
   const bool shared = is_shared(a, m);
   uint32_t best = RN_THREADS, least = UINT32_MAX;
   RN_BITSET_EACH (i, threads) {
     const uint32_t own = a->threads[i].open;
     const uint32_t all = shared ? rn_slots_used(&a->slots, i) : 0;
     const uint32_t rank = (all > own ? all : own) * RN_THREADS + (i ^ a->slots.p.lcore_idx);
-    if (rank < least && can_take(a, m, i, turn_ns)) {
+    if (rank < least && can_take(a, m, i, turn)) {
       least = rank;
       best = i;
     }
@@ -155,22 +158,22 @@ static inline uint32_t least_busy(struct rn_admission *a, const struct rn_wait_m
 
 /* The thread of the present batch, if e may follow it there; else the least busy one. */
 static inline uint32_t choose_thread(struct rn_admission *a, const struct rn_entry *e,
-                                     const struct rn_bitset *threads, uint64_t turn_ns) {
+                                     const struct rn_bitset *threads, uint64_t turn) {
   const struct rn_wait_method *m = e->method;
   const uint64_t now_ns = admission_now(a);
   const uint32_t last = a->batch_thread;
   if (a->batch < 2 || !rn_batch_is_quick(&m->batch, &m->pace, now_ns) || e->is_stream ||
       e->is_claim)
-    return least_busy(a, m, threads, turn_ns);
+    return least_busy(a, m, threads, turn);
   if (a->batch_ns == now_ns && a->batch_count < a->batch &&
       rn_batch_has_room(&m->batch, &m->pace, a->batch_count) &&
       a->threads[last].open == a->batch_count && rn_bitset_has(threads, last) &&
-      a->p.ops->sleeps(a->p.ctx, last) && can_take(a, m, last, turn_ns)) {
+      a->p.ops->sleeps(a->p.ctx, last) && can_take(a, m, last, turn)) {
     a->batch_count++;
     a->stats.batched++;
     return last;
   }
-  const uint32_t thread = least_busy(a, m, threads, turn_ns);
+  const uint32_t thread = least_busy(a, m, threads, turn);
   a->batch_ns = now_ns;
   a->batch_thread = thread % RN_THREADS;
   a->batch_count = thread < RN_THREADS && a->threads[thread].open == 0 ? 1 : UINT32_MAX;
@@ -211,7 +214,7 @@ static bool meets_limit(const struct rn_admission *a, const struct rn_entry *e) 
 }
 
 static __attribute__((noinline)) bool take_any(struct rn_admission *a, struct rn_entry *e,
-                                               const struct rn_bitset *threads, uint64_t turn_ns) {
+                                               const struct rn_bitset *threads, uint64_t turn) {
   struct rn_wait_method *m = e->method;
   if (a->on_trial.count != 0)
     end_trials(a);
@@ -219,39 +222,39 @@ static __attribute__((noinline)) bool take_any(struct rn_admission *a, struct rn
     return false;
   uint32_t thread = rn_bitset_first(threads);
   if (threads->count > 1) {
-    thread = choose_thread(a, e, threads, turn_ns);
+    thread = choose_thread(a, e, threads, turn);
     if (thread == RN_THREADS || !take_slots(a, e, thread, is_shared(a, m)))
       return false;
-    e->at_thread = (uint16_t)fewer(a->threads[thread].open + 1, UINT16_MAX);
+    e->at_thread = (uint16_t)rn_least(a->threads[thread].open + 1, UINT16_MAX);
   } else if (m->declared.count == 0
                  ? !has_room(a, thread)
-                 : !can_take(a, m, thread, turn_ns) || !take_slots(a, e, thread, false)) {
+                 : !can_take(a, m, thread, turn) || !take_slots(a, e, thread, false)) {
     return false;
   }
   return seat(a, e, thread);
 }
 
 static __attribute__((noinline)) bool take_leaver(struct rn_admission *a, struct rn_entry *e,
-                                                  uint64_t turn_ns) {
+                                                  uint64_t turn) {
   const struct rn_bitset admitting = a->p.ops->last_resorts(a->p.ctx, e);
   const struct rn_bitset open = rn_bitset_select(&admitting, &a->open, true);
   const struct rn_bitset threads = usable_among(e->method, &open);
-  return take_any(a, e, &threads, turn_ns);
+  return take_any(a, e, &threads, turn);
 }
 
 /* The usual case is one thread with room, which has at most a group that nobody waits for. */
-bool admission_take(struct rn_admission *a, struct rn_entry *e, uint64_t turn_ns) {
+bool admission_take(struct rn_admission *a, struct rn_entry *e, uint64_t turn) {
   struct rn_wait_method *m = e->method;
   const struct rn_bitset *threads = admission_threads(a, m);
   const uint32_t thread = m->only;
   if (thread == RN_THREADS)
-    return admission_has_only_leavers(a, m) ? take_leaver(a, e, turn_ns)
-                                            : take_any(a, e, threads, turn_ns);
+    return admission_has_only_leavers(a, m) ? take_leaver(a, e, turn)
+                                            : take_any(a, e, threads, turn);
   const uint32_t group = m->groups[thread];
   const struct rn_thread *r = &a->threads[thread];
   if ((m->limit.most | r->slots) != 0 || r->open >= r->easy ||
       (group != 0 && !rn_slots_take_unwanted(&a->slots, RN_THREADS + group, a->group_slots[group])))
-    return take_any(a, e, threads, turn_ns);
+    return take_any(a, e, threads, turn);
   e->group = (uint16_t)group;
   return seat(a, e, thread);
 }
@@ -286,21 +289,20 @@ void rn_admission_vacate(struct rn_admission *a, struct rn_entry *e) {
   e->group = 0;
 }
 
-/* Another lcore must not take the slot of a turn that goes on. */
-static __attribute__((noinline)) void end_job(struct rn_admission *a, const struct rn_entry *e) {
+static __attribute__((noinline)) void end_job(struct rn_admission *a, struct rn_entry *e) {
   struct rn_wait_method *m = e->method;
-  rn_overload_held(overload_of(a, m), admission_now(a) - e->placed_ns);
-  const uint64_t turn_ns = rn_queue_end_job(&m->queue, overload_of(a, m), &e->w, e->placed_ns);
-  if (turn_ns != 0 && e->has_slot)
-    rn_slots_advance(&a->slots, e->thread, turn_ns);
-  if (turn_ns != 0 && e->group != 0)
-    rn_slots_advance(&a->slots, RN_THREADS + e->group, turn_ns);
+  const uint64_t took_ns =
+      (e->vacated_ns > e->placed_ns ? e->vacated_ns : admission_now(a)) - e->placed_ns;
+  rn_overload_held(overload_of(a, m), took_ns);
+  if (e->w.paid_us == 0)
+    e->w.origin = origin_of(a, e);
+  rn_queue_settle(&m->queue, &e->w, took_ns, e->no_queue ? SMOOTHED_JOBS : 1);
 }
 
 void admission_give(struct rn_admission *a, struct rn_entry *e) {
   const bool has_slots = e->has_slot || e->group != 0;
-  if (e->state == RN_ENTRY_PLACED &&
-      (!rn_list_empty(&a->hungry) || (has_slots && rn_admission_is_wanted(a, e))))
+  if (e->state == RN_ENTRY_PLACED && (e->w.paid_us != 0 || !rn_list_empty(&a->hungry) ||
+                                      (has_slots && rn_admission_is_wanted(a, e))))
     end_job(a, e);
   if (has_slots)
     rn_admission_vacate(a, e);
@@ -316,7 +318,7 @@ bool rn_admission_move(struct rn_admission *a, struct rn_entry *e,
   struct rn_entry there = { .method = e->method };
   const struct rn_bitset open = rn_bitset_select(threads, &a->open, true);
   const struct rn_bitset usable = usable_among(e->method, &open);
-  const uint32_t thread = least_busy(a, e->method, &usable, e->w.since_ns);
+  const uint32_t thread = least_busy(a, e->method, &usable, RN_TURN_NEW);
   if (thread == RN_THREADS || !take_slots(a, &there, thread, is_shared(a, e->method)))
     return false;
   admission_give(a, e);
@@ -329,32 +331,19 @@ bool rn_admission_move(struct rn_admission *a, struct rn_entry *e,
 
 /* Wants only the first thing that is lacking at each thread. Otherwise a slot would be kept free
  * for a call that cannot use it. */
-bool admission_want(struct rn_admission *a, struct rn_wait_method *m, uint64_t turn_ns) {
-  bool was_passed = false;
+void admission_want(struct rn_admission *a, struct rn_wait_method *m, uint64_t turn) {
   const struct rn_bitset declared = rn_bitset_select(&m->declared, admission_threads(a, m), true);
   RN_BITSET_EACH (i, &declared) {
     const uint32_t group = m->groups[i];
     if (!has_room(a, i))
       continue;
-    if (free_of_group(a, group, turn_ns) == 0)
-      was_passed |= rn_slots_want(&a->slots, RN_THREADS + group, a->group_slots[group], turn_ns);
-    else if (free_of_thread(a, i, turn_ns) == 0)
-      was_passed |= rn_slots_want(&a->slots, i, a->threads[i].slots, turn_ns);
+    if (free_of_group(a, group, turn) == 0)
+      rn_slots_want(&a->slots, RN_THREADS + group, a->group_slots[group], turn);
+    else if (free_of_thread(a, i, turn) == 0)
+      rn_slots_want(&a->slots, i, a->threads[i].slots, turn);
     else /* another lcore has just given it back */
       a->slots.is_due = true;
   }
-  return was_passed;
-}
-
-bool admission_was_passed(const struct rn_admission *a, struct rn_wait_method *m) {
-  const struct rn_bitset declared = rn_bitset_select(&m->declared, admission_threads(a, m), true);
-  RN_BITSET_EACH (i, &declared) {
-    const uint32_t group = m->groups[i];
-    if (rn_slots_was_offered(&a->slots, i) ||
-        (group != 0 && rn_slots_was_offered(&a->slots, RN_THREADS + group)))
-      return true;
-  }
-  return false;
 }
 
 bool rn_admission_is_wanted(const struct rn_admission *a, const struct rn_entry *e) {
@@ -380,24 +369,23 @@ bool rn_admission_others_wait(const struct rn_admission *a, const struct rn_entr
 }
 
 struct method_size admission_size(const struct rn_admission *a, struct rn_wait_method *m) {
-  const uint64_t now_ns = admission_now(a);
   struct method_size s = { 0 };
   for (struct rn_bitset left = *admission_threads(a, m); left.count != 0;) {
     const uint32_t group = m->groups[rn_bitset_first(&left)];
     uint32_t slots = 0, free = 0;
     RN_BITSET_EACH (i, &left) { /* the threads of this group */
       const struct rn_thread *r = &a->threads[i];
-      const uint32_t open_left = r->open_most - fewer(r->open, r->open_most);
+      const uint32_t open_left = r->open_most - (uint32_t)rn_least(r->open, r->open_most);
       if (m->groups[i] != group)
         continue;
       rn_bitset_remove(&left, i);
-      slots += r->slots != 0 ? fewer(r->slots, r->open_most) : r->open_most;
-      free += fewer(open_left, free_of_thread(a, i, now_ns));
+      slots += r->slots != 0 ? (uint32_t)rn_least(r->slots, r->open_most) : r->open_most;
+      free += (uint32_t)rn_least(open_left, free_of_thread(a, i, RN_TURN_NEW));
       s.open_most += r->open_most;
       s.open_left += open_left;
     }
-    s.slots += group != 0 ? fewer(slots, a->group_slots[group]) : slots;
-    s.free += fewer(free, free_of_group(a, group, now_ns));
+    s.slots += group != 0 ? (uint32_t)rn_least(slots, a->group_slots[group]) : slots;
+    s.free += (uint32_t)rn_least(free, free_of_group(a, group, RN_TURN_NEW));
   }
   return s;
 }

@@ -40,7 +40,7 @@ struct rn_board *rn_board_join(struct rn_boards all, uint64_t id) {
       if (!atomic_compare_exchange_weak(&b->users, &users, id << 8 | ((users & USERS_MASK) + 1)))
         continue;
       if ((users & ~USERS_MASK) != id << 8) {
-        atomic_store(&b->served_ns, 0);
+        atomic_store(&b->clock.served_ns, 0);
         atomic_store(&b->overload.usual_ns, 0);
       }
       return b;
@@ -53,31 +53,31 @@ void rn_board_leave(struct rn_board *b) { atomic_fetch_sub(&b->users, 1); }
 
 /* ---- turns ---- */
 
-bool rn_board_show(struct rn_board *b, const struct rn_slots *p, uint64_t turn_ns) {
-  _Atomic uint64_t *own_ns = &b->turns_ns[p->p.lcore_idx];
+bool rn_board_show(struct rn_board *b, const struct rn_slots *p, uint64_t turn) {
+  _Atomic uint64_t *own = &b->turns[p->p.lcore_idx];
   const uint64_t bit = rn_slots_bit(p);
   const bool was_shown = (atomic_load(&b->waiting) & bit) != 0;
-  if (was_shown ? atomic_load(own_ns) == turn_ns : turn_ns == 0)
+  if (was_shown ? atomic_load(own) == turn : turn == 0)
     return false;
-  if (turn_ns == 0) {
+  if (turn == 0) {
     atomic_fetch_and(&b->waiting, ~bit);
     return true;
   }
-  atomic_store(own_ns, turn_ns);
+  atomic_store(own, turn);
   if (!was_shown)
     atomic_fetch_or(&b->waiting, bit);
   return true;
 }
 
-uint64_t rn_board_first_ns(const struct rn_board *b) {
+uint64_t rn_board_first_turn(const struct rn_board *b) {
   const uint64_t waiting = atomic_load(&b->waiting);
-  return waiting != 0 ? atomic_load(&b->turns_ns[rn_lcores_first(b->turns_ns, waiting)]) : 0;
+  return waiting != 0 ? atomic_load(&b->turns[rn_lcores_first(b->turns, waiting)]) : 0;
 }
 
-bool rn_board_has_room(const struct rn_board *b, const struct rn_slots *p, uint64_t turn_ns) {
+bool rn_board_has_room(const struct rn_board *b, const struct rn_slots *p, uint64_t turn) {
   const int32_t room = atomic_load(&b->room);
-  return room > 0 && (uint32_t)room > rn_lcores_before(b->turns_ns, atomic_load(&b->waiting),
-                                                       p->p.lcore_idx, turn_ns);
+  return room > 0 && (uint32_t)room >
+                         rn_lcores_before(b->turns, atomic_load(&b->waiting), p->p.lcore_idx, turn);
 }
 
 void rn_board_ring(struct rn_board *b, struct rn_slots *p) {
@@ -86,7 +86,7 @@ void rn_board_ring(struct rn_board *b, struct rn_slots *p) {
   const int32_t count = room > 0 ? room : atomic_load(&b->has_vacancy);
   uint64_t first = count >= __builtin_popcountll(waiting) ? waiting : 0;
   for (int32_t i = 0; i < count && first != waiting; i++)
-    first |= UINT64_C(1) << rn_lcores_first(b->turns_ns, waiting & ~first);
+    first |= UINT64_C(1) << rn_lcores_first(b->turns, waiting & ~first);
   if (first == 0)
     return;
   atomic_fetch_or(&b->rung, first);

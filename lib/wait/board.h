@@ -25,14 +25,14 @@ struct rn_cell {
 };
 
 struct rn_board {
-  _Atomic uint64_t users;     /* the queue's id, with the number of its lcores in the lowest byte */
-  _Atomic uint64_t waiting;   /* lcores that show a turn, a bit for each */
-  _Atomic uint64_t rung;      /* of these: their bell has rung for this board */
-  _Atomic uint64_t served_ns; /* when a call last left for a worker */
-  _Atomic int32_t room;       /* of all cells. It follows them, so it may be negative briefly */
-  _Atomic bool has_vacancy;   /* a cell has become EMPTY since an lcore last made claims */
+  _Atomic uint64_t users;   /* the queue's id, with the number of its lcores in the lowest byte */
+  _Atomic uint64_t waiting; /* lcores that show a turn, a bit for each */
+  _Atomic uint64_t rung;    /* of these: their bell has rung for this board */
+  _Atomic int32_t room;     /* of all cells. It follows them, so it may be negative briefly */
+  _Atomic bool has_vacancy; /* a cell has become EMPTY since an lcore last made claims */
   struct rn_overload overload;
-  _Atomic uint64_t turns_ns[RN_SLOTS_LCORES_MAX];
+  struct rn_clock clock;
+  _Atomic uint64_t turns[RN_SLOTS_LCORES_MAX];
   _Atomic uint64_t cells[]; /* by the worker's index: struct rn_cell */
 };
 
@@ -53,15 +53,15 @@ void rn_board_leave(struct rn_board *b);
 
 /* ---- turns ---- */
 
-/* turn_ns 0: no call of this lcore waits. Returns whether that is a change. */
-bool rn_board_show(struct rn_board *b, const struct rn_slots *p, uint64_t turn_ns);
+/* turn 0: no call of this lcore waits. Returns whether that is a change. */
+bool rn_board_show(struct rn_board *b, const struct rn_slots *p, uint64_t turn);
 /* The earliest turn; 0: no call waits. */
-uint64_t rn_board_first_ns(const struct rn_board *b);
+uint64_t rn_board_first_turn(const struct rn_board *b);
 static inline bool rn_board_others_wait(const struct rn_board *b, const struct rn_slots *p) {
   return (atomic_load(&b->waiting) & ~rn_slots_bit(p)) != 0;
 }
 /* Whether the lcores with earlier turns leave any room for a call of this one. */
-bool rn_board_has_room(const struct rn_board *b, const struct rn_slots *p, uint64_t turn_ns);
+bool rn_board_has_room(const struct rn_board *b, const struct rn_slots *p, uint64_t turn);
 /* Rings the lcores that can take room, or else the first one if a worker lacks a claim. */
 void rn_board_ring(struct rn_board *b, struct rn_slots *p);
 /* Whether this lcore was rung since it last asked. */

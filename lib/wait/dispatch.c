@@ -37,12 +37,6 @@ static void on_pass(struct rn_timer *t);
 static bool is_held(struct rn_queue_entry *w);
 static void on_refuse(struct rn_queue_entry *w, enum rn_verdict why);
 
-static bool was_passed(const struct rn_queue_entry *w) {
-  const struct rn_dispatch_queue *q = RN_LIST_ENTRY(w->queue, struct rn_dispatch_queue, jobs);
-  return (q->board != NULL && atomic_load(&q->board->served_ns) > w->since_ns) ||
-         (q->is_counted && posts_were_passed(q));
-}
-
 struct rn_dispatch *rn_dispatch_init(void *mem, const struct rn_dispatch_params *p) {
   const struct rn_dispatch_limits *lim = &p->limits;
   const struct layout l = layout_of(lim);
@@ -53,9 +47,10 @@ struct rn_dispatch *rn_dispatch_init(void *mem, const struct rn_dispatch_params 
   uint8_t *base = mem;
   d->p = *p;
   d->queues.wheel = p->wheel;
+  d->queues.accounts = &d->accounts;
   d->queues.is_held = is_held;
   d->queues.refuse = on_refuse;
-  d->queues.was_passed = was_passed;
+  d->queues.index.salt = p->seed;
   rn_rng_init(&d->rng, p->seed);
   rn_slots_init(&d->slots, &p->slots);
   rn_share_init(base + l.waiting, &share, &d->queues.share);
@@ -171,6 +166,9 @@ static struct rn_dispatch_queue *queue_of(struct rn_dispatch *d,
   rn_list_init(&q->posts);
   rn_timer_init(&q->timer, on_timer);
   rn_queue_init(&q->jobs, &d->queues);
+  q->jobs.name = (uint32_t)id;
+  if (q->is_counted) /* all methods of its route compete for the counts */
+    rn_queue_use_clock(&q->jobs, &rn_slots_at(&d->slots, job->counts)->clock);
   rn_list_push_back(&d->empty, &q->node);
   *queue_link(d, id) = q;
   return q;
@@ -201,11 +199,14 @@ void queue_wake(struct rn_dispatch_queue *q, uint64_t after_ns) {
 static void queue_stand(struct rn_dispatch_queue *q) {
   if (rn_queue_is_ready(&q->jobs))
     return;
-  q->stands_ns = q->alive_ns = dispatch_now(q->d);
+  q->alive_ns = dispatch_now(q->d);
   queue_move(q, q->is_counted ? &q->d->counted : &q->d->standing);
   board_join(q);
-  if (q->board == NULL || atomic_load(&q->board->waiting) == 0)
-    rn_overload_forget(overload_of(q), q->stands_ns);
+  if (q->board == NULL || atomic_load(&q->board->waiting) == 0) {
+    rn_overload_forget(overload_of(q), q->alive_ns);
+    if (!q->is_counted || q->alive_ns > q->jobs.clock->looked_ns + 2 * RN_QUEUE_LOOK_NS)
+      q->jobs.clock->began_ns = q->alive_ns;
+  }
   queue_wake(q, 0);
 }
 
@@ -295,11 +296,11 @@ enum rn_verdict rn_dispatch_wait(struct rn_dispatch *d, struct rn_dispatch_job *
   /* An empty queue has forgotten which workers rest, so a lone job would go round among them. */
   if (q->jobs.count == 0 && job->has_waited && job->refused_by != 0 && !job->was_full)
     q->paused_ns = now_ns + RN_QUEUE_LOOK_NS / 4;
-  rn_queue_join(&q->jobs, &job->w, job->has_waited ? job->w.turn_ns : job->w.since_ns);
-  /* The first jobs of a batch pass no queue, so a caller that has begun one alone has had a
-   * turn. */
-  if (q->jobs.served_ns < q->stands_ns && q->jobs.turns.callers == 1 && q->jobs.count > 1)
-    q->jobs.served = (struct rn_caller){ job->w.client, job->w.caller_key };
+  rn_queue_join(&q->jobs, &job->w, job->has_waited);
+  /* The first jobs of a batch pass no queue, but newcomers go before its next one. */
+  if (q->jobs.clock->served_ns < q->jobs.clock->began_ns && q->jobs.turns.callers == 1 &&
+      q->jobs.count == 2)
+    rn_queue_settle(&q->jobs, &job->w, RN_QUEUE_LOOK_NS / 100, 0);
   d->stats.waiting++;
   d->stats.waited += !job->has_waited;
   job->has_waited = true;
@@ -348,7 +349,8 @@ void rn_dispatch_end(struct rn_dispatch *d, struct rn_dispatch_job *job, bool wa
     return;
   }
   rn_overload_held(overload_of(q), now_ns - job->started_ns);
-  if (rn_queue_end_job(&q->jobs, overload_of(q), &job->w, job->started_ns) != 0 && q->board != NULL)
+  rn_queue_settle(&q->jobs, &job->w, now_ns - job->started_ns, 1);
+  if (q->board != NULL && q->jobs.turns.count > 0)
     board_show_newcomer(q);
 }
 
@@ -378,6 +380,8 @@ static void on_refuse(struct rn_queue_entry *w, enum rn_verdict why) {
   struct rn_dispatch_queue *q = RN_LIST_ENTRY(w->queue, struct rn_dispatch_queue, jobs);
   struct rn_dispatch *d = q->d;
   struct rn_dispatch_job *job = job_of(w);
+  if (why == RN_SHED && q->is_counted && q->alive_ns + 2 * RN_QUEUE_LOOK_NS < dispatch_now(d))
+    why = RN_EXPIRED; /* other methods have got the counts, but this one has no worker */
   if (why == RN_SHED)
     rn_overload_lost(overload_of(q), w, dispatch_now(d));
   waits_no_more(d, job);
@@ -396,7 +400,7 @@ static bool change_queue(struct rn_dispatch_queue *q, struct rn_dispatch_job *jo
     return false;
   rn_queue_leave(&job->w);
   queue_stand(own);
-  rn_queue_join(&own->jobs, &job->w, job->w.turn_ns);
+  rn_queue_join(&own->jobs, &job->w, true);
   job->queue_id = own->id;
   return true;
 }
@@ -433,9 +437,6 @@ static bool is_unserved(const struct rn_dispatch_queue *q, const struct rn_dispa
 /* Starts, moves or refuses the queue's next job. False: all have to wait. */
 static bool step(struct rn_dispatch_queue *q) {
   struct rn_dispatch *d = q->d;
-  const bool has_rivals = q->is_counted && d->slots.p.lcores > 1;
-  if (has_rivals)
-    q->jobs.rival_ns = rn_slots_rival_ns(&d->slots, (uint16_t)q->id);
   struct rn_queue_entry *w = rn_queue_choose(&q->jobs, overload_of(q));
   if (q->board != NULL)
     board_show(q, w);
@@ -446,19 +447,16 @@ static bool step(struct rn_dispatch_queue *q) {
   }
   struct rn_dispatch_job *job = job_of(w);
   struct rn_dispatch_choice c = { .count = RN_SLOTS_NONE, .d = d, .job = job, .queue = q };
-  c.has_room = q->board != NULL && rn_board_has_room(q->board, &d->slots, w->turn_ns);
+  c.has_room = q->board != NULL && rn_board_has_room(q->board, &d->slots, w->turn);
   const uint64_t now_ns = dispatch_now(d), pin = job->pin;
   if (q->is_of_route && queue_stands_at(d, job, pin) && change_queue(q, job))
     return true; /* its method has got a queue meanwhile */
   const int err = d->p.ops->pick(d->p.ctx, job, &c);
   if (err == RN_OK) {
+    rn_clock_served(q->jobs.clock, q->jobs.name, now_ns);
     rn_queue_serve(w);
-    if (has_rivals)
-      rn_slots_served(&d->slots, (uint16_t)q->id, now_ns);
     waits_no_more(d, job);
     q->alive_ns = now_ns;
-    if (q->board != NULL)
-      atomic_store(&q->board->served_ns, now_ns);
     d->p.ops->start(d->p.ctx, job, &c);
     return true;
   }
@@ -479,8 +477,7 @@ static bool step(struct rn_dispatch_queue *q) {
   return true;
 }
 
-/* Returns how many jobs have left the queue. */
-static uint32_t run_alone(struct rn_dispatch_queue *q) {
+static void run_alone(struct rn_dispatch_queue *q) {
   struct rn_dispatch *d = q->d;
   const uint64_t now_ns = dispatch_now(d);
   uint32_t n = 0;
@@ -488,8 +485,9 @@ static uint32_t run_alone(struct rn_dispatch_queue *q) {
   rn_wheel_set(d->p.wheel, &q->timer,
                now_ns < q->paused_ns ? q->paused_ns : now_ns + RN_QUEUE_LOOK_NS);
   sort_out(q);
-  if (q->board != NULL)
-    board_hear(q);
+  if (!q->is_counted) /* another lcore's time may be ahead */
+    q->alive_ns = rn_most(q->alive_ns, rn_least(q->jobs.clock->served_ns, now_ns));
+  q->jobs.clock->looked_ns = now_ns;
   while (n < STARTED_AT_ONCE && q->jobs.count > 0 && now_ns >= q->paused_ns && step(q))
     n++;
   d->busy = NULL;
@@ -502,23 +500,27 @@ static uint32_t run_alone(struct rn_dispatch_queue *q) {
     posts_drop(q, now_ns - UNSEEN_NS);
   if (q->board != NULL)
     board_tell(q);
-  return n;
 }
 
-/* Queues that share counts take turns: one that has moved goes behind the others. */
+/* Queues that share counts go in the order of their turns. */
 static void run_counted(struct rn_dispatch *d) {
-  struct rn_list left, moved;
+  struct rn_list left;
   rn_list_init(&left);
-  rn_list_init(&moved);
-  rn_list_append(&left, &d->counted);
+  while (!rn_list_empty(&d->counted)) {
+    struct rn_dispatch_queue *q = queue_at(d->counted.next);
+    const struct rn_queue_entry *w = rn_queue_choose(&q->jobs, overload_of(q));
+    struct rn_list *after = left.prev;
+    q->turn = w != NULL ? w->turn : UINT64_MAX;
+    while (after != &left && queue_at(after)->turn > q->turn)
+      after = after->prev;
+    queue_move(q, after->next);
+  }
   rn_slots_begin(&d->slots);
   while (!rn_list_empty(&left)) {
     struct rn_dispatch_queue *q = queue_at(left.next);
     queue_move(q, &d->counted);
-    if (run_alone(q) > 0 && q->jobs.count > 0)
-      queue_move(q, &moved);
+    run_alone(q);
   }
-  rn_list_append(&d->counted, &moved);
   rn_slots_end(&d->slots);
 }
 
@@ -531,7 +533,7 @@ void rn_dispatch_feed(struct rn_dispatch *d) {
     struct rn_dispatch_queue *q = queue_at(left.next);
     queue_move(q, &d->standing);
     if (q->board != NULL && rn_board_rang(q->board, &d->slots))
-      (void)run_alone(q);
+      run_alone(q);
   }
   dispatch_heed_bell(d);
 }
@@ -550,7 +552,7 @@ void queue_run(struct rn_dispatch_queue *q) {
   } else if (q->is_counted) {
     rn_dispatch_feed(q->d);
   } else {
-    (void)run_alone(q);
+    run_alone(q);
   }
 }
 

@@ -139,6 +139,7 @@ struct rn_dispatch {
   struct rn_dispatch_queue *queue_chains[256];
   struct rn_post *post_chains[2048];
   struct rn_queues queues;
+  struct rn_accounts accounts;
 };
 
 /* Bytes needed, 64-byte aligned. */

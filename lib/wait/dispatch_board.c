@@ -7,17 +7,20 @@ void board_join(struct rn_dispatch_queue *q) {
     return;
   q->board = rn_board_join(q->d->p.boards, q->id);
   q->d->slots.listeners += q->board != NULL;
+  if (q->board != NULL && !q->is_counted)
+    rn_queue_use_clock(&q->jobs, &q->board->clock);
 }
 
 void board_leave(struct rn_dispatch_queue *q) {
+  if (!q->is_counted)
+    rn_queue_use_clock(&q->jobs, NULL);
   rn_board_leave(q->board);
   q->board = NULL;
   q->d->slots.listeners--;
 }
 
 void board_show(struct rn_dispatch_queue *q, const struct rn_queue_entry *w) {
-  const uint64_t turn_ns = w == NULL ? 0 : w->turn_ns + (w->turn_ns == 0);
-  q->has_news |= rn_board_show(q->board, &q->d->slots, turn_ns);
+  q->has_news |= rn_board_show(q->board, &q->d->slots, w != NULL ? w->turn : 0);
 }
 
 /* A turn that is shown too early does no harm: the queue is rung, and then corrects it. */
@@ -25,17 +28,11 @@ void board_show_newcomer(struct rn_dispatch_queue *q) {
   const struct rn_slots *p = &q->d->slots;
   const struct rn_queue_entry *first = rn_turns_first(&q->jobs.turns);
   if ((atomic_load(&q->board->waiting) & rn_slots_bit(p)) != 0 &&
-      first->turn_ns >= atomic_load(&q->board->turns_ns[p->p.lcore_idx]))
+      first->turn >= atomic_load(&q->board->turns[p->p.lcore_idx]))
     return;
   board_show(q, first);
   if (atomic_load(&q->board->room) > 0)
     queue_wake(q, 0);
-}
-
-void board_hear(struct rn_dispatch_queue *q) {
-  const uint64_t now_ns = dispatch_now(q->d), at_ns = atomic_load(&q->board->served_ns);
-  const uint64_t served_ns = at_ns < now_ns ? at_ns : now_ns; /* another lcore's clock is ahead */
-  q->alive_ns = served_ns > q->alive_ns ? served_ns : q->alive_ns;
 }
 
 void board_tell(struct rn_dispatch_queue *q) {

@@ -103,15 +103,6 @@ void posts_linger(struct rn_dispatch_queue *q) {
   }
 }
 
-bool posts_were_passed(const struct rn_dispatch_queue *q) {
-  for (const struct rn_list *n = q->posts.next; n != &q->posts; n = n->next) {
-    const struct rn_post *post = RN_LIST_ENTRY(n, struct rn_post, node);
-    if (rn_slots_was_offered(&q->d->slots, q->counts + post->worker_idx))
-      return true;
-  }
-  return false;
-}
-
 void posts_refused(struct rn_dispatch_queue *q, const struct rn_dispatch_job *job) {
   struct rn_post *post = post_of(q, job->refused_by);
   if (post == NULL || has_claim(post->state))
@@ -138,8 +129,8 @@ static void claim(struct rn_post *post, struct rn_dispatch_job *job, const struc
   const uint64_t now_ns = dispatch_now(d);
   if (q->board != NULL && !reserve_cell(post))
     return;
-  const uint64_t turn_ns = post->has_cell ? rn_board_first_ns(q->board) : job->w.turn_ns;
-  const uint64_t age_ns = now_ns > turn_ns ? now_ns - turn_ns : 0;
+  const uint64_t age_ns =
+      now_ns - rn_least(rn_most(job->w.since_ns, q->jobs.clock->served_ns), now_ns);
   const int err = d->p.ops->claim(d->p.ctx, post, job, addr, age_ns);
   if (err == RN_OK) {
     d->stats.claims++;
@@ -177,11 +168,12 @@ void rn_dispatch_passed(struct rn_post *post) {
 /* ---- grants ---- */
 
 /* A late job gives a grant back, and uses the next: another dispatcher may have a fresh one. */
-static void yield_once(struct rn_post *post, uint64_t turn_ns) {
-  if (turn_ns < RN_TURN_LATE_NS || ~turn_ns <= post->yielded_ns)
+static void yield_once(struct rn_post *post, uint64_t turn) {
+  if (turn < RN_TURN_LATE || ~turn <= post->yielded_ns)
     return;
   post->room = 0;
-  post->yielded_ns = post->queue->jobs.moved_ns = dispatch_now(post->queue->d);
+  post->yielded_ns = dispatch_now(post->queue->d);
+  rn_clock_served(post->queue->jobs.clock, post->queue->jobs.name, post->yielded_ns);
 }
 
 /* The queue's own jobs get the grant's room. */
@@ -242,7 +234,7 @@ void rn_dispatch_granted(struct rn_dispatch *d, struct rn_post *post, uint32_t r
   }
   const bool is_shared = post->has_cell && rn_board_others_wait(b, &d->slots);
   if (is_shared)
-    yield_once(post, rn_board_first_ns(b));
+    yield_once(post, rn_board_first_turn(b));
   if (is_shared && post->room > 0)
     offer(post);
   else
@@ -262,7 +254,7 @@ void posts_settle(struct rn_dispatch_queue *q) {
 static bool is_below_most(const struct rn_dispatch_choice *c, uint32_t worker_idx) {
   const struct rn_dispatch_job *job = c->job;
   return job->most == 0 || rn_slots_free(&c->d->slots, job->counts + worker_idx, job->most,
-                                         c->queue != NULL ? job->w.turn_ns : job->w.since_ns) > 0;
+                                         c->queue != NULL ? job->w.turn : RN_TURN_NEW) > 0;
 }
 
 /* Whether the post, or another lcore, has had a claim at the worker for long. */
@@ -288,11 +280,10 @@ static void await_slot(const struct rn_dispatch_choice *c, struct rn_post *post,
     post_set_state(post, POST_IDLE);
   const bool is_full = !is_below_most(c, worker_idx);
   /* Otherwise another lcore could take the count each time, while the claim is on its way. */
-  if ((is_full || post->lacked_count) && post->state != POST_RESTING &&
-      rn_slots_want(&c->d->slots, job->counts + worker_idx, job->most, job->w.turn_ns))
-    c->queue->jobs.moved_ns = now_ns;
+  if ((is_full || post->lacked_count) && post->state != POST_RESTING)
+    rn_slots_want(&c->d->slots, job->counts + worker_idx, job->most, job->w.turn);
   if (post->was_passed || cell.was_passed)
-    c->queue->jobs.moved_ns = now_ns;
+    rn_clock_served(c->queue->jobs.clock, c->queue->jobs.name, now_ns);
   if (!is_full && post->state == POST_IDLE && !rn_cell_has_claim(cell))
     claim(post, job, addr);
   else if (!is_full && post->state == POST_PLAIN)
@@ -340,7 +331,7 @@ bool rn_dispatch_may(void *choice, uint64_t key, uint32_t worker_idx, const stru
     post->worker_idx = (uint16_t)worker_idx;
   if (post->state == POST_GRANTED && !post->was_used) {
     post->lacked_count = !is_below_most(c, worker_idx);
-    yield_once(post, job->w.turn_ns);
+    yield_once(post, job->w.turn);
   }
   const struct rn_board *b = c->queue->board;
   const struct rn_cell cell = b != NULL && (c->claims || c->has_room) ? rn_board_cell(b, worker_idx)

@@ -19,11 +19,11 @@ struct rn_dispatch_queue {
   struct rn_timer timer;
   struct rn_queue jobs;
   struct rn_overload overload; /* without a board */
-  uint64_t stands_ns;          /* since when it has jobs */
   uint64_t paused_ns;          /* it starts no job before */
   uint64_t empty_ns;           /* since when it is in rn_dispatch.empty */
   uint64_t alive_ns;           /* when a worker last seemed to serve its method */
   uint64_t sorted_ns;          /* when its pinned jobs were last asked for their workers */
+  uint64_t turn;               /* is_counted: of its next job, at the last pass */
   struct rn_board *board;      /* NULL: the queue acts alone */
   uint32_t counts;             /* rn_dispatch_job.counts */
   bool is_counted, is_pinned;
@@ -56,8 +56,6 @@ void posts_settle(struct rn_dispatch_queue *q);
 void posts_drop(struct rn_dispatch_queue *q, uint64_t before_ns);
 /* Frees the posts, but for those with a claim on the board. */
 void posts_linger(struct rn_dispatch_queue *q);
-/* Whether a slot that the queue waits for was given back since the last pass. */
-bool posts_were_passed(const struct rn_dispatch_queue *q);
 /* The timer rn_dispatch.offer_ends. */
 void posts_on_offer_ends(struct rn_timer *t);
 
@@ -68,7 +66,5 @@ void board_leave(struct rn_dispatch_queue *q);
 void board_show(struct rn_dispatch_queue *q, const struct rn_queue_entry *w);
 /* A job has joined the queue, and may be its next one. */
 void board_show_newcomer(struct rn_dispatch_queue *q);
-/* Takes over when the other lcores last started a job. */
-void board_hear(struct rn_dispatch_queue *q);
 /* If the queue has news, rings the lcores that can go on. */
 void board_tell(struct rn_dispatch_queue *q);

@@ -4,7 +4,7 @@
  * A job is wasted if its caller has gone while it ran, after waiting here for a quarter of its
  * life. A shed call counts the same. Once half of the recent jobs were wasted, calls that have
  * waited for long step aside for newer ones. That lasts until the queue has run empty, and no call
- * was lost for the time of two jobs.
+ * was lost for somewhat longer than a usual job.
  *
  * An lcore sees too few jobs to judge alone, so all share one record. Their updates may cross. */
 #pragma once
@@ -22,9 +22,9 @@ struct rn_overload {
 };
 
 /* The queue has been empty, and a call comes. An overload leaves it empty for moments too, but then
- * loses calls at least once in two jobs. */
+ * loses a call about once in a job. */
 static inline void rn_overload_forget(struct rn_overload *o, uint64_t now_ns) {
-  if ((o->lost_ns | o->usual_ns) != 0 && now_ns > o->lost_ns + 2 * o->usual_ns) {
+  if ((o->lost_ns | o->usual_ns) != 0 && now_ns > o->lost_ns + 3 * o->usual_ns / 2) {
     o->wasted = 0;
     o->lost_ns = o->longest_ns = o->usual_ns = 0;
   }

@@ -8,6 +8,10 @@
 #define NOTICE_NS UINT64_C(20000000) /* for a caller to hear a refusal, beyond the round trip */
 /* A call is stale after this part of its time, which leaves the rest to its job. */
 #define STALE_PART 8U
+/* Callers that wait for long keep at least this part of the slots beside ever new ones. */
+#define KEPT_PART    16U
+#define FIRST_JOB_US 1000000U    /* what a job counts until its client has ended one */
+#define SURPRISE     UINT64_C(4) /* a longer job costs no more, or it locks its caller out */
 
 enum { IN_TURN, PASSED, HELD, DISPLACED };
 
@@ -19,7 +23,7 @@ static uint64_t queue_now(const struct rn_queue *q) { return rn_wheel_now(q->all
 
 void rn_queue_init(struct rn_queue *q, struct rn_queues *all) {
   *q = (struct rn_queue){
-    .all = all, .turns.index = &all->index, .visited = &q->entries, .served.client = UINT32_MAX
+    .all = all, .turns.index = &all->index, .visited = &q->entries, .clock = &q->own_clock
   };
   rn_list_init(&q->turns.clients);
   rn_list_init(&q->entries);
@@ -31,8 +35,113 @@ void rn_queue_init(struct rn_queue *q, struct rn_queues *all) {
 static void step_aside(struct rn_queue_entry *w, uint8_t state) {
   if (w->state == IN_TURN)
     rn_turns_leave(&w->queue->turns, w);
-  rn_list_remove(&w->turn);
+  rn_list_remove(&w->turn_node);
   w->state = state;
+}
+
+/* ---- accounts ---- */
+
+static uint32_t client_id(const struct rn_queue *q, const struct rn_queue_entry *w) {
+  return rn_account_id(q->name, w->origin != 0 ? w->origin : w->client);
+}
+
+static uint32_t key_id(const struct rn_queue *q, const struct rn_queue_entry *w) {
+  return rn_account_id(client_id(q, w), w->caller_key);
+}
+
+static struct rn_account *find(const struct rn_queue *q, uint32_t id) {
+  return rn_account_find(q->all->accounts, id, q->clock->began_ns);
+}
+
+static struct rn_account *open_account(const struct rn_queue *q, uint32_t id) {
+  return rn_account_open(q->all->accounts, id, q->clock->began_ns, queue_now(q));
+}
+
+static uint64_t turn_of(const struct rn_queue *q, uint32_t id) {
+  const struct rn_account *a = find(q, id);
+  return a != NULL ? a->turn : 0;
+}
+
+void rn_queue_use_clock(struct rn_queue *q, struct rn_clock *clock) {
+  clock = clock != NULL ? clock : &q->own_clock;
+  rn_clocks_align(q->clock, clock);
+  q->clock = clock;
+}
+
+/* Each newcomer moves the clock by a tick, which keeps them in the order of their arrival. A call
+ * that is back has the turns with which it was chosen, or else the earliest. */
+static void take_turn(struct rn_queue *q, struct rn_queue_entry *w, bool is_back) {
+  const uint64_t turn = w->paid_us != 0 ? w->turn : UINT64_MAX;
+  const uint64_t key_turn = w->paid_us != 0 ? w->key_turn : UINT64_MAX;
+  w->paid_us = 0;
+  rn_turns_join(&q->turns, w);
+  if (!is_back && !rn_list_empty(&w->same))
+    return;
+  struct rn_account *client = open_account(q, client_id(q, w));
+  if (!is_back && rn_list_empty(&w->keys)) {
+    client->turn = rn_most(client->turn, ++q->clock->turn);
+    client->key_turn = rn_most(client->key_turn, client->turn);
+  }
+  struct rn_account *key = open_account(q, key_id(q, w));
+  client->turn = rn_most(rn_least(client->turn, turn), 1);
+  key->turn = rn_most(rn_least(key->turn, key_turn), is_back ? 1 : ++client->key_turn);
+  rn_turns_move(&q->turns, w, client->turn, key->turn);
+}
+
+/* Returns what the clock shows then. If a newcomer has paid, that is `drift` more. */
+static uint64_t pay(struct rn_account *a, uint64_t clock, uint32_t job_us, uint32_t drift) {
+  const uint64_t start = rn_most(a->turn, clock);
+  a->turn = start + job_us;
+  return start == clock ? clock + drift : start;
+}
+
+uint32_t rn_queue_price_us(const struct rn_queue *q, const struct rn_queue_entry *w) {
+  const struct rn_account *key = w->caller_key != 0 ? find(q, key_id(q, w)) : NULL;
+  const struct rn_account *a = key != NULL && key->job_us != 0 ? key : find(q, client_id(q, w));
+  return a != NULL && a->job_us != 0 ? a->job_us : (uint32_t)rn_most(q->job_us, FIRST_JOB_US);
+}
+
+void rn_queue_serve(struct rn_queue_entry *w) {
+  struct rn_queue *q = w->queue;
+  struct rn_account *client = open_account(q, client_id(q, w));
+  struct rn_account *key = open_account(q, key_id(q, w));
+  const uint32_t drift = rn_list_empty(&w->same) ? q->job_us / KEPT_PART : 0;
+  w->paid_us = rn_queue_price_us(q, w);
+  q->clock->turn = pay(client, q->clock->turn, w->paid_us, rn_list_empty(&w->keys) ? drift : 0);
+  client->key_turn = pay(key, client->key_turn, w->paid_us, drift);
+  rn_queue_leave(w);
+}
+
+void rn_queue_settle(struct rn_queue *q, struct rn_queue_entry *w, uint64_t held_ns,
+                     uint32_t jobs) {
+  const uint64_t held_us = rn_least((held_ns + 999) / 1000, UINT32_MAX);
+  const uint64_t most_us = FIRST_JOB_US + SURPRISE * w->paid_us;
+  struct rn_account *both[] = { find(q, client_id(q, w)), find(q, key_id(q, w)) };
+  for (struct rn_account **a = both; a < both + 2; a++) {
+    if (*a == NULL)
+      continue;
+    const uint64_t mean_us = (*a)->job_us;
+    const bool is_usual = held_us < jobs * mean_us && mean_us < jobs * held_us;
+    const uint64_t cost_us = is_usual ? ((jobs - 1) * mean_us + held_us) / jobs : held_us;
+    (*a)->turn = rn_most((*a)->turn, w->paid_us) - w->paid_us + rn_least(cost_us, most_us);
+    (*a)->job_us = (uint32_t)(jobs != 0 ? cost_us : mean_us);
+  }
+  q->job_us = jobs != 0 ? (uint32_t)held_us : q->job_us;
+  w->paid_us = 0;
+  rn_turns_move(&q->turns, w, turn_of(q, client_id(q, w)), turn_of(q, key_id(q, w)));
+}
+
+/* Any lcore may have charged an account since its calls were sorted in. If several connections
+ * share the account, a few ticks let the call go first that has waited longest. */
+static struct rn_queue_entry *first_in_turn(struct rn_queue *q) {
+  for (;;) {
+    struct rn_queue_entry *w = rn_turns_first(&q->turns);
+    const uint64_t turn = turn_of(q, client_id(q, w));
+    const uint32_t ticks = 64U - (uint32_t)__builtin_clzll(queue_now(q) - w->since_ns + 1);
+    rn_turns_move(&q->turns, w, turn > ticks ? turn - ticks : turn, turn_of(q, key_id(q, w)));
+    if (rn_turns_first(&q->turns) == w)
+      return w;
+  }
 }
 
 /* ---- joining and leaving ---- */
@@ -50,7 +159,7 @@ static void on_timer(struct rn_timer *t) {
     q->all->refuse(w, RN_QUEUE_FULL);
   else if (shed_at_ns(w) > queue_now(q)) /* the owner has moved the deadline */
     rn_wheel_set(q->all->wheel, t, shed_at_ns(w));
-  else if (w->deadline_ns != 0 && rn_queue_has_moved(q, w))
+  else if (w->deadline_ns != 0 && q->clock->served_ns > w->since_ns)
     q->all->refuse(w, RN_SHED);
   else if (w->has_timer)
     q->all->refuse(w, RN_EXPIRED);
@@ -66,29 +175,13 @@ static void note_largest(struct rn_queue *q, uint32_t client) {
   }
 }
 
-/* The client's next turn, if it has got that since the last call was served; else 0. */
-static uint64_t recent_turn_ns(const struct rn_queue *q, uint32_t client) {
-  const uint64_t turn_ns = rn_turns_next_ns(&q->turns, client);
-  return turn_ns >= q->served_ns ? turn_ns : 0;
-}
-
-/* A newcomer goes before the caller that was served last. That keeps the time of its turn, or a
- * stream of newcomers would let other lcores pass it for ever. */
-static void take_turn(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_ns) {
-  const uint64_t last_ns =
-      rn_turns_count(&q->turns, w) == 0 ? recent_turn_ns(q, q->served.client) : 0;
-  rn_turns_join(&q->turns, w, last_ns != 0 && last_ns < turn_ns ? last_ns : turn_ns);
-  if (last_ns != 0 && last_ns <= turn_ns)
-    rn_turns_defer(&q->turns, q->served, last_ns);
-}
-
-void rn_queue_join(struct rn_queue *q, struct rn_queue_entry *w, uint64_t turn_ns) {
+void rn_queue_join(struct rn_queue *q, struct rn_queue_entry *w, bool is_back) {
   w->queue = q;
   w->state = IN_TURN;
-  w->used_ns = 0;
+  w->paid_us = is_back ? w->paid_us : 0;
   q->count++;
   rn_list_push_back(&q->entries, &w->node);
-  take_turn(q, w, turn_ns < queue_now(q) ? turn_ns : queue_now(q));
+  take_turn(q, w, is_back);
   rn_share_add(q->all->share, w->client, 1);
   note_largest(q, w->client);
   rn_timer_init(&w->timer, on_timer);
@@ -143,9 +236,10 @@ bool rn_queue_make_room(struct rn_queue *q, const struct rn_queue_entry *w) {
 
 /* ---- the choice ---- */
 
-static void step_in(struct rn_queue_entry *w, uint64_t turn_ns) {
+static void step_in(struct rn_queue_entry *w) {
+  const bool is_back = w->state == PASSED;
   step_aside(w, IN_TURN);
-  rn_turns_join(&w->queue->turns, w, turn_ns);
+  take_turn(w->queue, w, is_back);
 }
 
 /* Between two looks at all held calls, it stops at the first that is still held. */
@@ -157,7 +251,7 @@ static void release_held(struct rn_queue *q) {
     struct rn_queue_entry *w = rn_turns_entry(n);
     n = n->next;
     if (!q->all->is_held(w)) {
-      step_in(w, queue_now(q));
+      step_in(w);
     } else if (!looks) {
       return;
     }
@@ -170,7 +264,7 @@ static void pass_over(struct rn_queue *q, struct rn_queue_entry *w) {
   step_aside(w, PASSED);
   for (uint32_t i = 0; after != &q->passed && rn_turns_entry(after)->since_ns > w->since_ns; i++)
     after = i < RN_TURNS_SORTED ? after->prev : &q->passed;
-  rn_list_push_front(after, &w->turn);
+  rn_list_push_front(after, &w->turn_node);
 }
 
 /* A caller with at most a third of the average backlog keeps its turn for half of its time.
@@ -181,27 +275,23 @@ static bool steps_aside(const struct rn_queue *q, const struct rn_overload *o,
   return rn_overload_is_stale(o, w, is_below_share ? 2 : STALE_PART, queue_now(q));
 }
 
-/* The newest call, unless all came at about the same time, like those of a batch. */
-static struct rn_queue_entry *next_passed(const struct rn_queue *q) {
-  struct rn_queue_entry *first = rn_turns_entry(q->passed.next),
-                        *last = rn_turns_entry(q->passed.prev);
-  return last->since_ns > first->since_ns + (queue_now(q) - last->since_ns) / 16 ? last : first;
-}
-
 struct rn_queue_entry *rn_queue_choose(struct rn_queue *q, const struct rn_overload *o) {
   release_held(q);
   while (!rn_list_empty(&q->passed) &&
          !rn_overload_is_stale(o, rn_turns_entry(q->passed.next), STALE_PART, queue_now(q)))
-    step_in(rn_turns_entry(q->passed.next), rn_turns_entry(q->passed.next)->since_ns);
+    step_in(rn_turns_entry(q->passed.next));
   while (rn_queue_is_ready(q)) {
-    struct rn_queue_entry *w = q->turns.count > 0 ? rn_turns_first(&q->turns) : next_passed(q);
+    struct rn_queue_entry *w =
+        q->turns.count > 0 ? first_in_turn(q) : rn_turns_entry(q->passed.prev);
     if (q->all->is_held(w)) {
       step_aside(w, HELD);
-      rn_list_push_back(&q->held, &w->turn);
+      rn_list_push_back(&q->held, &w->turn_node);
     } else if (w->state == PASSED) {
-      w->turn_ns = q->rival_ns > w->since_ns ? rn_most(w->since_ns, q->served_ns)
-                   : rn_overload_is_stale(o, w, 2, queue_now(q)) ? ~w->since_ns
-                                                                 : RN_TURN_LATE_NS - w->since_ns;
+      const bool has_rival = q->clock->served_ns > w->since_ns &&
+                             (q->clock->name != q->name || q->clock->rival_ns > w->since_ns);
+      w->turn = has_rival ? rn_most(q->clock->turn + 1, turn_of(q, client_id(q, w)))
+                : rn_overload_is_stale(o, w, 2, queue_now(q)) ? ~w->since_ns
+                                                              : RN_TURN_LATE - w->since_ns;
       return w;
     } else if (steps_aside(q, o, w)) {
       pass_over(q, w);
@@ -212,39 +302,11 @@ struct rn_queue_entry *rn_queue_choose(struct rn_queue *q, const struct rn_overl
   return NULL;
 }
 
-void rn_queue_serve(struct rn_queue_entry *w) {
-  struct rn_queue *q = w->queue;
-  const uint64_t turn_ns = w->turn_ns;
-  q->served_ns = q->moved_ns = queue_now(q);
-  q->served = (struct rn_caller){ w->client, w->caller_key };
-  if (w->state == IN_TURN)
-    rn_turns_defer(&q->turns, (struct rn_caller){ w->client, w->key }, q->served_ns);
-  rn_queue_leave(w);
-  w->turn_ns = turn_ns; /* in case it comes back */
-}
-
-uint64_t rn_queue_end_job(struct rn_queue *q, const struct rn_overload *o,
-                          const struct rn_queue_entry *w, uint64_t placed_ns) {
-  const uint64_t took_ns = queue_now(q) - placed_ns, used_ns = w->used_ns + took_ns;
-  struct rn_queue_entry *next = RN_QUICK_PART * took_ns < o->usual_ns && used_ns < o->usual_ns
-                                    ? rn_turns_advance(&q->turns, w, w->turn_ns)
-                                    : NULL;
-  if (next != NULL)
-    next->used_ns = used_ns;
-  else if (placed_ns >= q->served_ns && recent_turn_ns(q, w->client) != 0)
-    rn_turns_defer(&q->turns, (struct rn_caller){ w->client, w->caller_key }, queue_now(q));
-  return next != NULL ? rn_most(w->turn_ns, next->since_ns) : 0;
-}
-
 /* ---- questions ---- */
 
 struct rn_queue_entry *rn_queue_visit(struct rn_queue *q) {
   q->visited = q->visited->next != &q->entries ? q->visited->next : q->entries.next;
   return of_node(q->visited);
-}
-
-bool rn_queue_has_moved(const struct rn_queue *q, const struct rn_queue_entry *w) {
-  return q->moved_ns > w->since_ns || (q->all->was_passed != NULL && q->all->was_passed(w));
 }
 
 bool rn_queue_has_other(const struct rn_queue *q, const struct rn_queue_entry *w) {

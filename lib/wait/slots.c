@@ -11,12 +11,11 @@ enum { BELL_QUIET, BELL_RUNG, BELL_ASLEEP };
 
 /* Each is written by its lcore. */
 struct rn_slots_want {
-  uint64_t next_turn_ns; /* of the pass in progress */
+  uint64_t next_turn;    /* of the pass in progress */
   uint32_t next;         /* in the lcore's list of the counts that it wants */
   _Atomic uint32_t most; /* as published with the turn */
   uint32_t next_most;    /* 0: not wanted in this pass */
   bool is_listed;
-  bool was_offered; /* at the start of this pass */
 };
 
 static size_t stride_of(uint32_t lcores) {
@@ -26,20 +25,22 @@ static size_t stride_of(uint32_t lcores) {
 
 static struct rn_slots_want *want_of(const struct rn_slots *p, struct rn_slots_count *c,
                                      uint32_t lcore_idx) {
-  return (struct rn_slots_want *)(void *)(c->turns_ns + p->p.lcores) + lcore_idx;
+  return (struct rn_slots_want *)(void *)(c->turns + p->p.lcores) + lcore_idx;
 }
 
 size_t rn_slots_shared_bytes(uint32_t lcores, uint32_t counts) {
-  return lcores * sizeof(struct rn_slots_bell) + MARKS * sizeof(uint64_t) +
-         counts * stride_of(lcores);
+  return lcores * sizeof(struct rn_slots_bell) + sizeof(struct rn_accounts) +
+         MARKS * sizeof(uint64_t) + counts * stride_of(lcores);
 }
 
 void rn_slots_init(struct rn_slots *p, const struct rn_slots_params *params) {
   *p = (struct rn_slots){ .stride = stride_of(params->lcores),
                           .wanted = RN_SLOTS_NONE,
                           .p = *params };
-  if (params->shared != NULL)
-    p->counts = (uint8_t *)params->shared + rn_slots_shared_bytes(params->lcores, 0);
+  if (params->shared == NULL)
+    return;
+  p->accounts = (void *)((struct rn_slots_bell *)params->shared + params->lcores);
+  p->counts = (uint8_t *)params->shared + rn_slots_shared_bytes(params->lcores, 0);
 }
 
 /* ---- bells ---- */
@@ -59,7 +60,7 @@ void rn_slots_ring(struct rn_slots *p, uint64_t lcores) {
 }
 
 /* Rings the lcores for which rn_slots_free is above 0. Their limits differ during a trial. */
-static void ring_first(struct rn_slots *p, struct rn_slots_count *c) {
+void rn_slots_offer(struct rn_slots *p, struct rn_slots_count *c) {
   uint64_t left = atomic_load(&c->wanting), able = 0;
   uint32_t highest = 0;
   for (uint64_t each = left; each != 0; each &= each - 1) {
@@ -67,16 +68,11 @@ static void ring_first(struct rn_slots *p, struct rn_slots_count *c) {
     highest = most > highest ? most : highest;
   }
   for (uint32_t used = atomic_load(&c->used); left != 0 && used < highest; used++) {
-    const uint32_t i = rn_lcores_first(c->turns_ns, left);
+    const uint32_t i = rn_lcores_first(c->turns, left);
     able |= (uint64_t)(used < atomic_load(&want_of(p, c, i)->most)) << i;
     left &= ~(UINT64_C(1) << i);
   }
   rn_slots_ring(p, able);
-}
-
-void rn_slots_offer(struct rn_slots *p, struct rn_slots_count *c) {
-  atomic_fetch_or(&c->offered, atomic_load(&c->wanting));
-  ring_first(p, c);
 }
 
 bool rn_slots_rang(const struct rn_slots *p) {
@@ -92,23 +88,7 @@ bool rn_slots_sleep(struct rn_slots *p) {
 /* ---- marks ---- */
 
 static _Atomic uint64_t *mark_of(const struct rn_slots *p, uint32_t method) {
-  return (_Atomic uint64_t *)(void *)p->counts - MARKS + method % (MARKS - 1);
-}
-
-/* The last word has the method that was last served, and since when no other one was. */
-static _Atomic uint64_t *served_of(const struct rn_slots *p) {
-  return (_Atomic uint64_t *)(void *)p->counts - 1;
-}
-
-void rn_slots_served(struct rn_slots *p, uint16_t method, uint64_t now_ns) {
-  const uint64_t was = atomic_load(served_of(p));
-  if ((uint16_t)was != method)
-    atomic_store(served_of(p), (was != 0 ? now_ns >> 16 << 16 : 0) | method);
-}
-
-uint64_t rn_slots_rival_ns(const struct rn_slots *p, uint16_t method) {
-  const uint64_t served = atomic_load(served_of(p));
-  return served == 0 || (uint16_t)served == method ? served >> 16 << 16 : UINT64_MAX;
+  return (_Atomic uint64_t *)(void *)p->counts - MARKS + method % MARKS;
 }
 
 void rn_slots_mark(struct rn_slots *p, uint32_t method, uint32_t limit, uint64_t now_ns) {
@@ -124,33 +104,33 @@ uint32_t rn_slots_marked(const struct rn_slots *p, uint32_t method, uint64_t sin
 
 /* ---- turns ---- */
 
-uint32_t rn_lcores_first(const _Atomic uint64_t *turns_ns, uint64_t lcores) {
+uint32_t rn_lcores_first(const _Atomic uint64_t *turns, uint64_t lcores) {
   uint32_t first = (uint32_t)__builtin_ctzll(lcores);
-  uint64_t first_ns = UINT64_MAX;
+  uint64_t least = UINT64_MAX;
   for (; lcores != 0; lcores &= lcores - 1) {
     const uint32_t i = (uint32_t)__builtin_ctzll(lcores);
-    const uint64_t its_ns = atomic_load(&turns_ns[i]);
-    first = its_ns < first_ns ? i : first;
-    first_ns = its_ns < first_ns ? its_ns : first_ns;
+    const uint64_t its = atomic_load(&turns[i]);
+    first = its < least ? i : first;
+    least = its < least ? its : least;
   }
   return first;
 }
 
-uint32_t rn_lcores_before(const _Atomic uint64_t *turns_ns, uint64_t lcores, uint32_t own,
-                          uint64_t turn_ns) {
+uint32_t rn_lcores_before(const _Atomic uint64_t *turns, uint64_t lcores, uint32_t own,
+                          uint64_t turn) {
   uint32_t count = 0;
   for (lcores &= ~(UINT64_C(1) << own); lcores != 0; lcores &= lcores - 1) {
     const uint32_t i = (uint32_t)__builtin_ctzll(lcores);
-    const uint64_t its_ns = atomic_load(&turns_ns[i]);
-    count += its_ns < turn_ns || (its_ns == turn_ns && i < own);
+    const uint64_t its = atomic_load(&turns[i]);
+    count += its < turn || (its == turn && i < own);
   }
   return count;
 }
 
 /* Outside a pass the call is new, and yields to this lcore's queues too. */
-uint32_t rn_slots_earlier(const struct rn_slots *p, struct rn_slots_count *c, uint64_t turn_ns) {
+uint32_t rn_slots_earlier(const struct rn_slots *p, struct rn_slots_count *c, uint64_t turn) {
   const uint64_t wanting = atomic_load(&c->wanting);
-  return rn_lcores_before(c->turns_ns, wanting, p->p.lcore_idx, turn_ns) +
+  return rn_lcores_before(c->turns, wanting, p->p.lcore_idx, turn) +
          (!p->in_pass && (wanting & rn_slots_bit(p)) != 0);
 }
 
@@ -160,38 +140,33 @@ void rn_slots_begin(struct rn_slots *p) {
   atomic_store(bell_of(p, p->p.lcore_idx), BELL_QUIET);
 }
 
-bool rn_slots_want(struct rn_slots *p, uint32_t idx, uint32_t most, uint64_t turn_ns) {
-  struct rn_slots_count *c = rn_slots_at(p, idx);
-  struct rn_slots_want *w = want_of(p, c, p->p.lcore_idx);
-  const uint64_t bit = rn_slots_bit(p);
-  if (w->next_most == 0)
-    w->was_offered = (atomic_fetch_and(&c->offered, ~bit) & bit) != 0 && w->is_listed;
-  if (w->next_most == 0 || turn_ns < w->next_turn_ns)
-    w->next_turn_ns = turn_ns;
+void rn_slots_want(struct rn_slots *p, uint32_t idx, uint32_t most, uint64_t turn) {
+  struct rn_slots_want *w = want_of(p, rn_slots_at(p, idx), p->p.lcore_idx);
+  if (w->next_most == 0 || turn < w->next_turn)
+    w->next_turn = turn;
   w->next_most = most;
   if (w->is_listed)
-    return w->was_offered;
+    return;
   w->is_listed = true;
   w->next = p->wanted;
   p->wanted = idx;
-  return false;
 }
 
 /* While a slot is free, a change of turns may give it to any of the lcores, this one included. */
 static void publish(struct rn_slots *p, struct rn_slots_count *c, struct rn_slots_want *w) {
-  _Atomic uint64_t *turn_ns = &c->turns_ns[p->p.lcore_idx];
+  _Atomic uint64_t *turn = &c->turns[p->p.lcore_idx];
   const uint64_t bit = rn_slots_bit(p);
   if (w->next_most == 0) {
     atomic_fetch_and(&c->wanting, ~bit);
-  } else if ((atomic_load(&c->wanting) & bit) == 0 || atomic_load(turn_ns) != w->next_turn_ns ||
+  } else if ((atomic_load(&c->wanting) & bit) == 0 || atomic_load(turn) != w->next_turn ||
              atomic_load(&w->most) != w->next_most) {
     atomic_store(&w->most, w->next_most);
-    atomic_store(turn_ns, w->next_turn_ns);
+    atomic_store(turn, w->next_turn);
     atomic_fetch_or(&c->wanting, bit);
   } else {
     return;
   }
-  ring_first(p, c);
+  rn_slots_offer(p, c);
 }
 
 void rn_slots_end(struct rn_slots *p) {

@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "wait/accounts.h"
 #include "wait/overload.h"
 
 #define RN_SLOTS_LCORES_MAX 64U
@@ -22,9 +23,9 @@
 struct rn_slots_count {
   _Atomic uint32_t used;
   _Atomic uint64_t wanting;    /* lcores, a bit for each */
-  _Atomic uint64_t offered;    /* of these: a slot was given back since their last pass */
   struct rn_overload overload; /* of the calls that wait for it */
-  _Atomic uint64_t turns_ns[]; /* by lcore. A struct rn_slots_want for each lcore follows */
+  struct rn_clock clock;
+  _Atomic uint64_t turns[]; /* by lcore. A struct rn_slots_want for each lcore follows */
 };
 
 struct rn_slots_bell {
@@ -41,6 +42,7 @@ struct rn_slots_params {
 
 /* One lcore's view. */
 struct rn_slots {
+  struct rn_accounts *accounts; /* shared too */
   uint8_t *counts;
   size_t stride;
   uint32_t wanted;    /* the first count of its list */
@@ -75,31 +77,25 @@ static inline bool rn_slots_is_wanted_elsewhere(const struct rn_slots *p, uint32
   return (atomic_load(&rn_slots_at(p, idx)->wanting) & ~rn_slots_bit(p)) != 0;
 }
 
-/* Whether this lcore wants the count, and a slot of it was given back since its last pass. */
-static inline bool rn_slots_was_offered(const struct rn_slots *p, uint32_t idx) {
-  struct rn_slots_count *c = rn_slots_at(p, idx);
-  return (atomic_load(&c->offered) & atomic_load(&c->wanting) & rn_slots_bit(p)) != 0;
-}
-
 /* The lcore with the earliest turn. `lcores` has a bit for each, and is not 0. */
-uint32_t rn_lcores_first(const _Atomic uint64_t *turns_ns, uint64_t lcores);
+uint32_t rn_lcores_first(const _Atomic uint64_t *turns, uint64_t lcores);
 /* How many of them, apart from `own`, go before a turn of that lcore. */
-uint32_t rn_lcores_before(const _Atomic uint64_t *turns_ns, uint64_t lcores, uint32_t own,
-                          uint64_t turn_ns);
+uint32_t rn_lcores_before(const _Atomic uint64_t *turns, uint64_t lcores, uint32_t own,
+                          uint64_t turn);
 /* Makes a pass due on these lcores. */
 void rn_slots_ring(struct rn_slots *p, uint64_t lcores);
 
 /* Internal: how many lcores have an earlier turn; rings the bells of those that can use c. */
-uint32_t rn_slots_earlier(const struct rn_slots *p, struct rn_slots_count *c, uint64_t turn_ns);
+uint32_t rn_slots_earlier(const struct rn_slots *p, struct rn_slots_count *c, uint64_t turn);
 void rn_slots_offer(struct rn_slots *p, struct rn_slots_count *c);
 
 /* How many of `most` slots a call with this turn could take now. */
 static inline uint32_t rn_slots_free(const struct rn_slots *p, uint32_t idx, uint32_t most,
-                                     uint64_t turn_ns) {
+                                     uint64_t turn) {
   struct rn_slots_count *c = rn_slots_at(p, idx);
   uint32_t used = atomic_load(&c->used);
   if (atomic_load(&c->wanting) != 0)
-    used += rn_slots_earlier(p, c, turn_ns);
+    used += rn_slots_earlier(p, c, turn);
   return used < most ? most - used : 0;
 }
 
@@ -139,16 +135,8 @@ static inline bool rn_slots_is_due(const struct rn_slots *p) {
 
 /* Begins a pass, and silences the bell. */
 void rn_slots_begin(struct rn_slots *p);
-/* A call with this turn waits for one of the count's `most` slots. True: one has become free since
- * the last pass, so another call gets it. */
-bool rn_slots_want(struct rn_slots *p, uint32_t idx, uint32_t most, uint64_t turn_ns);
-/* Outside a pass: this lcore's first call has this turn now, if it wants the count. A pass has to
- * follow. */
-static inline void rn_slots_advance(struct rn_slots *p, uint32_t idx, uint64_t turn_ns) {
-  _Atomic uint64_t *own_ns = &rn_slots_at(p, idx)->turns_ns[p->p.lcore_idx];
-  if (turn_ns < *own_ns)
-    *own_ns = turn_ns;
-}
+/* A call with this turn waits for one of the count's `most` slots. */
+void rn_slots_want(struct rn_slots *p, uint32_t idx, uint32_t most, uint64_t turn);
 /* Publishes what this pass has wanted, and withdraws the rest. */
 void rn_slots_end(struct rn_slots *p);
 
@@ -157,11 +145,6 @@ void rn_slots_mark(struct rn_slots *p, uint32_t method, uint32_t limit, uint64_t
 /* The last such limit, up to 255. 0: there is none after since_ns, to within 9 ms, or the last
  * mark is of this lcore or of another method. */
 uint32_t rn_slots_marked(const struct rn_slots *p, uint32_t method, uint64_t since_ns);
-
-/* A call of the method with this hash has got a slot that it had waited for. */
-void rn_slots_served(struct rn_slots *p, uint16_t method, uint64_t now_ns);
-/* When that last happened for another method, or later. */
-uint64_t rn_slots_rival_ns(const struct rn_slots *p, uint16_t method);
 
 /* The lcore is about to sleep, and wants `wake` for its bell. False: a pass is needed first. */
 bool rn_slots_sleep(struct rn_slots *p);

@@ -79,6 +79,8 @@ test('sim_wait_large', sim_wait, args: ['--scenario', 'large', '--seeds', '3'], 
 test('sim_wait_large_all', sim_wait, args: ['--scenario', 'large'], suite: 'long', timeout: 3600)
 # A bounded hash moves waiting calls to a worker without a service, which must not get them again and again.
 test('sim_wait_moving_key', sim_wait, args: ['--scenario', 'troubles', '--seed', '1265'], suite: 'sim')
+# A batch comes soon after an overload with a few very long jobs, and must be served in order.
+test('sim_wait_after_overload', sim_wait, args: ['--scenario', 'spared', '--seed', '58'], suite: 'sim')
 # The same code, while lcores lose their core at any atomic access. The sanitizers cannot follow coroutines.
 if get_option('b_sanitize') == 'none'
   sim_interleaved = executable('test_interleaved', 'test_interleaved.c', 'seeds.c', wait_files, include_directories: inc,
@@ -117,6 +119,7 @@ foreach text : import('fs').read('harmless/scenarios.c').split('\nSCENARIO(')
     test('sim_harmless_' + name, sim_harmless, args: ['--scenario', name], suite: ['sim', 'whole'], timeout: 300)
   endif
 endforeach
+test('sim_harmless_both_drain', sim_harmless, args: ['--seed', '213'], suite: ['sim', 'whole'], timeout: 300)
 test('sim_harmless_all', sim_harmless, suite: 'long', timeout: 3600)
 # A bad day, on the same machines.
 bad_day_lib = static_library('rn_bad_day', 'bad_day/day.c', 'bad_day/judge.c', 'bad_day/oracle.c', 'harmless/plan_text.c', include_directories: inc,
@@ -137,6 +140,6 @@ test('sim_bad_day_overload_all', sim_bad_day, args: ['--scenario', 'overload'], 
 # The search for harm, on the same machines.
 harm_users = shared_library('harm_users', 'harm/user.c', 'harmless/sockets.c', include_directories: [inc, harness_inc],
   link_with: library_objects, dependencies: [client_dep, balance_dep], link_args: '-Wl,--exclude-libs,ALL', override_options: 'b_lundef=false')
-sim_harm = executable('test_harm', 'test_harm.c', 'harm/judge.c', 'harm/play.c', 'harm/process.c', 'harm/workload.c', 'harm/yardstick.c',
+sim_harm = executable('test_harm', 'test_harm.c', 'harm/judge.c', 'harm/known.c', 'harm/play.c', 'harm/process.c', 'harm/workload.c', 'harm/yardstick.c',
   link_with: harm_users, dependencies: [machines_dep, dep_m])
 test('sim_harm', sim_harm, suite: ['sim', 'whole'], timeout: 600)

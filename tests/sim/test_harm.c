@@ -15,22 +15,25 @@
 #include "harmless/run.h"
 
 #define POOL      24U  /* workloads that are worth mutating */
-#define MUTATIONS 240U /* plays after which the pool is forgotten, so that no kind takes over */
+#define MUTATIONS 160U /* plays without progress, after which the pool is forgotten */
+#define PROGRESS  1.25 /* times the best score */
 
 static const char usage[] =
-    "usage: test_harm [--scenario NAME | --workload TEXT | --search SECONDS [--seed N]]\n"
+    "usage: test_harm [--scenario NAME | --workload TEXT]\n"
+    "                 [--search SECONDS [--seed N] [--law N]]\n"
     "Without options, it plays the findings of earlier searches. A single workload prints each\n"
     "call's steps, and the nodes' logs. A search takes that much processor time, and prints each\n"
-    "finding as TEXT.\n"
+    "finding as TEXT, and at last the largest harm of each known fault. With --workload, it\n"
+    "begins there instead of at random. With --law, it follows only the breaches of that law.\n"
     "example: test_harm --search 600 --seed 7\n";
 
 static struct harm_calls calls;
-static struct harm_fate *fates; /* shared with the process that plays */
+static struct harm_record *record; /* shared with the process that plays */
 static uint32_t played;
 
 static bool play(const void *w, uint64_t seed, const struct pki *pki, const char *dir) {
   (void)seed;
-  harm_play(&(struct harm_stage){ .w = w, .calls = &calls, .fates = fates }, pki, dir);
+  harm_play(&(struct harm_stage){ .w = w, .calls = &calls, .record = record }, pki, dir);
   return true;
 }
 
@@ -41,7 +44,7 @@ static bool measure(const struct workload *w, struct harm *out) {
   if (plain_losses == HARM_NEVER)
     return false;
   played++;
-  *out = run_one(play, w, w->seed) ? harm_judge(w, &calls, fates, plain_losses)
+  *out = run_one(play, w, w->seed) ? harm_judge(w, &calls, record, plain_losses)
                                    : (struct harm){ .calls = HARM_CALLS, .text = "it has crashed" };
   return true;
 }
@@ -51,6 +54,10 @@ static void print(const char *name, const struct workload *w, const struct harm 
          harm_is_breach(h) ? "not ok" : "ok", name, h->law + 1, h->calls, calls.count, h->idle_ms,
          h->text);
   workload_print(w);
+  for (enum known k = KNOWN_ERRORS; k < KNOWN_COUNT; k++) {
+    if (h->known[k] > 0)
+      printf("  %u calls are lost to known fault %d\n", h->known[k], k + 1);
+  }
 }
 
 /* ---- the search ---- */
@@ -79,17 +86,55 @@ struct candidate {
   double score;
 };
 
-static uint32_t search(double seconds, uint64_t seed) {
+/* The workload in which each known fault has cost the largest part of the calls. */
+static struct {
+  struct workload w;
+  uint32_t lost, calls;
+} largest[KNOWN_COUNT];
+
+static void note_known(const struct workload *w, const struct harm *h) {
+  for (enum known k = KNOWN_ERRORS; k < KNOWN_COUNT; k++) {
+    if (h->known[k] <= h->allowed || h->known[k] * largest[k].calls < largest[k].lost * calls.count)
+      continue;
+    largest[k].w = *w;
+    largest[k].lost = h->known[k];
+    largest[k].calls = calls.count;
+  }
+}
+
+static void print_known(void) {
+  for (enum known k = KNOWN_ERRORS; k < KNOWN_COUNT; k++) {
+    if (largest[k].lost == 0)
+      continue;
+    printf("known fault %d: harm %u of %u calls\n ", k + 1, largest[k].lost, largest[k].calls);
+    workload_print(&largest[k].w);
+  }
+}
+
+/* How close a workload comes to a breach of this law, or of any if that is 0. */
+static double score_of(const struct harm *h, uint64_t law) {
+  double most = 0;
+  for (enum law l = LAW_IDLE; l < LAW_COUNT; l++) {
+    const double idle = l == LAW_IDLE ? (double)h->idle_ms / HARM_IDLE_MS : 0;
+    const double score = h->strain[l] + (idle * idle);
+    most = (law == 0 || law == l + 1) && score > most ? score : most;
+  }
+  return most;
+}
+
+static uint32_t search(double seconds, uint64_t seed, const char *start, uint64_t law) {
   static struct candidate pool[POOL];
   struct rn_rng rng;
   uint32_t found = 0, age = 0;
+  double best = 0;
   rn_rng_init(&rng, seed);
   while (seconds_used() < seconds) {
     const struct candidate *a = &pool[rn_rng_below(&rng, POOL)],
                            *b = &pool[rn_rng_below(&rng, POOL)];
     struct candidate next = *(a->score > b->score ? a : b);
     struct harm h;
-    if (age < POOL)
+    must(age < POOL && start != NULL && !workload_read(&next.w, start), "the text of the workload");
+    if (age < POOL && start == NULL)
       workload_draw(&next.w, &rng);
     else
       workload_mutate(&next.w, &rng);
@@ -97,18 +142,24 @@ static uint32_t search(double seconds, uint64_t seed) {
          (workload_are_alike(&next.w, &a->w) || workload_are_alike(&next.w, &b->w))) ||
         !measure(&next.w, &h))
       continue;
-    next.score = h.strain + h.calls + ((double)h.idle_ms / HARM_IDLE_MS);
+    note_known(&next.w, &h);
+    next.score = score_of(&h, law);
+    if (age == 0 || next.score > PROGRESS * best) {
+      best = next.score;
+      age = age < POOL ? age : POOL;
+    }
     struct candidate *worst = &pool[age < POOL ? age : 0];
     for (struct candidate *c = pool; c < pool + POOL && age >= POOL; c++)
       worst = c->score < worst->score ? c : worst;
     *worst = next;
     age = (age + 1) % (POOL + MUTATIONS);
-    if (harm_is_breach(&h)) {
+    if (harm_is_breach(&h) && (law == 0 || law == h.law + 1)) {
       shrink(&next.w, h.law);
       found++;
       age = 0;
     }
   }
+  print_known();
   printf("%u findings in %u workloads\n", found, played);
   return found;
 }
@@ -122,6 +173,8 @@ static bool passes(const char *name, const char *text) {
     printf("not ok %s: the text is wrong, or the yardstick does not serve it\n", name);
     return false;
   }
+  for (enum known k = KNOWN_ERRORS; k < KNOWN_COUNT; k++) /* or one could hide a relapse */
+    h.calls += h.known[k];
   print(name, &w, &h);
   return !harm_is_breach(&h);
 }
@@ -136,13 +189,13 @@ static uint32_t replay(const char *scenario) {
 }
 
 int main(int argc, char **argv) {
-  static const struct option longs[] = { { "scenario", required_argument, NULL, 0 },
-                                         { "workload", required_argument, NULL, 0 },
-                                         { "search", required_argument, NULL, 0 },
-                                         { "seed", required_argument, NULL, 0 },
-                                         { 0 } };
-  enum { SCENARIO, WORKLOAD, SEARCH, SEED };
-  const char *given[] = { NULL, NULL, NULL, "1" };
+  static const struct option longs[] = {
+    { "scenario", required_argument, NULL, 0 }, { "workload", required_argument, NULL, 0 },
+    { "search", required_argument, NULL, 0 },   { "seed", required_argument, NULL, 0 },
+    { "law", required_argument, NULL, 0 },      { 0 }
+  };
+  enum { SCENARIO, WORKLOAD, SEARCH, SEED, LAW };
+  const char *given[] = { NULL, NULL, NULL, "1", "0" };
   for (int idx = 0, c = 0; (c = getopt_long(argc, argv, "", longs, &idx)) != -1;) {
     if (c != 0) {
       (void)fputs(usage, stderr);
@@ -150,12 +203,12 @@ int main(int argc, char **argv) {
     }
     given[idx] = optarg;
   }
-  fates = mmap(NULL, HARM_CALLS * sizeof(*fates), PROT_READ | PROT_WRITE,
-               MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-  must(fates == MAP_FAILED, "shared memory");
-  run_begin(given[SCENARIO] != NULL || given[WORKLOAD] != NULL);
+  record = mmap(NULL, sizeof(*record), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  must(record == MAP_FAILED, "shared memory");
+  run_begin(given[SEARCH] == NULL && (given[SCENARIO] != NULL || given[WORKLOAD] != NULL));
   const uint32_t failed = given[SEARCH] != NULL
-                              ? search(strtod(given[SEARCH], NULL), strtoull(given[SEED], NULL, 10))
+                              ? search(strtod(given[SEARCH], NULL), strtoull(given[SEED], NULL, 10),
+                                       given[WORKLOAD], strtoull(given[LAW], NULL, 10))
                           : given[WORKLOAD] != NULL ? !passes("workload", given[WORKLOAD])
                                                     : replay(given[SCENARIO]);
   run_end();

@@ -159,9 +159,8 @@ static void at_worker(struct lcore *l, const struct message *m) {
   if (m->kind == ARRIVE) {
     s->is_open = true;
     s->entry.w.since_ns = rn_wheel_now(&l->wheel);
-    const enum rn_verdict v =
-        s->entry.is_claim ? rn_admission_claim(l->admission, &s->entry, m->room * UINT64_C(1000), 0)
-                          : rn_admission_call(l->admission, &s->entry);
+    const enum rn_verdict v = s->entry.is_claim ? rn_admission_claim(l->admission, &s->entry, 0)
+                                                : rn_admission_call(l->admission, &s->entry);
     if (v == RN_PLACED)
       on_place(l, &s->entry);
     else if (v != RN_WAITS)
@@ -335,9 +334,12 @@ static struct lcore *lcore_new(void) {
 }
 
 static void begin_worker(struct worker *w) {
-  static const struct rn_admission_ops ops = {
-    .start = on_place, .grant = on_grant, .end = on_end, .rtt_ns = rtt_ns, .keeps_up = keeps_up
-  };
+  static const struct rn_admission_ops ops = { .start = on_place,
+                                               .grant = on_grant,
+                                               .end = on_end,
+                                               .rtt_ns = rtt_ns,
+                                               .least_rtt_ns = rtt_ns,
+                                               .keeps_up = keeps_up };
   const uint32_t threads = kind_of_service == 0 ? 2 : slots + (kind_of_service == 2);
   void *shared = memory(rn_slots_shared_bytes(worker_lcores, RN_THREADS + 2)),
        *tickets = memory(RN_TICKETS * sizeof(uint64_t));

@@ -33,6 +33,7 @@ static void fill_job(struct fwd_call *k, const struct fwd_first *first) {
            .client = k->holder,
            .caller_key = k->caller_key,
            .waited_ms = k->waited_ms,
+           .origin = k->holder + (uint32_t)rn_quic_conn_born_ns(rn_quic_stream_conn(k->client)),
            .rtt_ns = rn_quic_conn_rtt_ns(rn_quic_stream_conn(k->client)),
            .is_silent = !has_deadline || (k->traits & RN_TRAIT_UNNAMED) != 0,
            .has_timer = has_deadline && end_ns == k->expires_ns },
@@ -190,8 +191,7 @@ static bool on_is_stalled(void *ctx, const struct rn_dispatch_job *job) {
   const struct rn_forward *f = ctx;
   struct fwd_call *k = call_of(job);
   return (k->leavers != LEAVERS_NOW && awaits_successor(k)) ||
-         (!k->relayed && !call_is_whole(k) &&
-          rn_gauge_is_stalled(f->server, rn_quic_stream_conn(k->client)));
+         (!call_is_whole(k) && rn_gauge_is_stalled(f->server, rn_quic_stream_conn(k->client)));
 }
 
 /* We see only the calls that wait on this lcore. The worker tells of the others: while they wait

@@ -34,4 +34,48 @@ static const struct finding {
     "seed=3 workers=2 slots=24 trouble=1 trouble_at_ms=3000 trouble_ms=15000 2.calls=300 "
     "2.gap_ms=300 2.job_ms=200 2.jobs=2 3.calls=150 3.gap_ms=300 3.method=1 3.patience_ms=2000 "
     "3.bad_first=5 3.bad_calls=3 3.link_bytes_s=8000" },
+  { "jobs_of_similar_length",
+    "worker_lcores=4 slots=2 0.calls=80 0.gap_ms=1200 0.method=1 0.job_ms=1000 1.calls=80 1.path=0 "
+    "1.streams=1 1.job_ms=500 1.jobs=1" },
+  { "successor_of_the_only_service",
+    "seed=4 slots=8 hides_slots=1 trouble=5 trouble_at_ms=3000 0.calls=80 0.at_ms=1000 "
+    "0.gap_ms=150 "
+    "0.path=2 0.job_ms=200 0.patience_ms=4000 0.patience=1 3.calls=300 3.gap_ms=80 3.streams=1 "
+    "3.job_ms=200 3.jobs=2" },
+  { "link_fails_in_one_direction",
+    "workers=3 processes=3 0.calls=150 0.gap_ms=80 0.path=2 0.job_ms=6000 0.jobs=1 "
+    "0.patience_ms=300000 0.bad_first=5 0.bad_calls=12 0.pause_ms=3000" },
+  { "long_jobs_of_a_new_caller",
+    "seed=4 slots=4 0.calls=40 0.at_ms=3000 0.gap_ms=300 0.job_ms=1000 0.pause_ms=3000 1.calls=300 "
+    "1.gap_ms=30 1.patience_ms=2000 2.calls=40 2.gap_ms=300 2.method=1 2.job_ms=200" },
+  { "short_jobs_keep_their_slot",
+    "seed=2 workers=2 0.calls=40 0.job_ms=5 0.patience_ms=4000 0.bad_calls=3 1.calls=25 1.method=1 "
+    "1.job_ms=2000 1.patience_ms=100000 1.link_bytes_s=1000000" },
+  { "uploads_are_cancelled_in_an_outage",
+    "workers=2 1.calls=25 1.gap_ms=1200 1.patience_ms=500 2.calls=6 2.gap_ms=1200 "
+    "2.quit_percent=100 2.bytes=1000000 2.link_bytes_s=100000 2.pause_ms=3000" },
+  { "large_requests_of_quick_jobs",
+    "director_lcores=2 slots=8 1.calls=150 1.patience_ms=500 1.bytes=160000" },
+  { "uploads_stay_at_the_director_while_a_gateway_is_cut_off",
+    "workers=2 trouble=3 trouble_ms=60000 0.calls=80 0.path=3 0.job_ms=1000 0.patience_ms=100000 "
+    "0.bytes=1000000 0.pause_ms=3000" },
+  { "quitters_do_not_excuse_a_broken_worker",
+    "seed=3 workers=2 slots=24 trouble=1 0.calls=80 0.gap_ms=80 0.streams=1 0.job_ms=25000 "
+    "0.patience_ms=100000 0.quit_percent=30" },
+  { "a_director_pays_for_its_first_upload",
+    "1.calls=3 1.at_ms=8000 1.bad_calls=40 1.bytes=160000 1.link_bytes_s=8000 2.calls=12 "
+    "2.at_ms=8000 2.gap_ms=150 2.path=0 2.patience_ms=2000" },
+  { "quick_calls_pass_a_drain_that_waits_for_an_upload",
+    "own_slots=1 trouble=5 0.calls=300 0.gap_ms=150 0.patience_ms=4000 3.calls=1 3.method=1 "
+    "3.bytes=1000000 3.link_bytes_s=100000" },
+  { "three_bad_inputs_cost_one_short_pause",
+    "seed=8 workers=2 worker_lcores=2 0.calls=25 0.at_ms=3000 0.job_ms=500 0.jobs=1 "
+    "0.patience_ms=8000 0.bad_first=20 0.bad_calls=12 1.calls=80 1.at_ms=8000 1.gap_ms=3000 "
+    "1.path=0 1.job_ms=1000" },
+  { "a_bad_batch_fails_on_all_workers",
+    "seed=6 workers=2 hides_slots=1 0.calls=80 0.at_ms=40000 0.job_ms=500 1.calls=40 1.at_ms=3000 "
+    "1.bad_calls=40" },
+  { "an_upload_starves_other_handshakes",
+    "seed=8 workers=3 processes=3 0.calls=6 0.at_ms=40000 0.path=2 0.patience_ms=300000 "
+    "0.bytes=160000 0.link_bytes_s=8000 0.pause_ms=1000" },
 };

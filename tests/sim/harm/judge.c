@@ -1,25 +1,19 @@
 /* tests/sim/harm/judge.c */
 #include "judge.h"
 
+#include <math.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "yardstick.h"
 
-#define TICK_MS 50U
-#define TICKS   (HARM_LAST_MS / TICK_MS)
-
 struct trial {
   const struct workload *w;
   const struct harm_calls *calls;
+  const struct harm_record *record;
   const struct harm_fate *fates;
-  uint16_t running[HARM_PROCESSES][2][TICKS]; /* jobs that touch the tick */
+  uint16_t running[HARM_PROCESSES][2][HARM_TICKS]; /* jobs that touch the tick */
 };
-
-static uint32_t overlap_ms(uint32_t from_ms, uint32_t to_ms, uint32_t begin_ms, uint32_t end_ms) {
-  return MIN(to_ms, end_ms) > MAX(from_ms, begin_ms) ? MIN(to_ms, end_ms) - MAX(from_ms, begin_ms)
-                                                     : 0;
-}
 
 static uint32_t waits_until_ms(const struct harm_fate *f) {
   return MIN(MIN(f->begun_ms, f->ended_ms), HARM_LAST_MS);
@@ -34,15 +28,16 @@ static uint32_t idle_ms_of(const struct trial *t, uint32_t call, bool spared) {
   for (uint32_t p = 0; p < w->workers * w->processes; p++) {
     if (!workload_reaches(w, c->user, p) || (spared && workload_strikes(w, p - (p % w->processes))))
       continue;
-    for (uint32_t tick = (c->ready_ms / TICK_MS) + 1, row = 0;
-         tick < waits_until_ms(&t->fates[call]) / TICK_MS; tick++) {
+    for (uint32_t tick = (c->ready_ms / HARM_TICK_MS) + 1, row = 0;
+         tick < waits_until_ms(&t->fates[call]) / HARM_TICK_MS; tick++) {
       const bool idles = t->running[p][workload_pool(w, c->user)][tick] < w->slots &&
-                         !workload_is_broken(w, p, tick * TICK_MS);
+                         !workload_is_broken(w, p, tick * HARM_TICK_MS) &&
+                         !t->record->was_away[p][tick];
       row = idles ? row + 1 : 0;
       most = MAX(most, row);
     }
   }
-  return most * TICK_MS;
+  return most * HARM_TICK_MS;
 }
 
 /* Whether the caller has had an equal share of the slots' time, in the life of this call. Jobs
@@ -57,8 +52,10 @@ static bool has_had_share(const struct trial *t, uint32_t call) {
     const struct harm_call *other = &t->calls->of[i];
     if (workload_pool(t->w, other->user) != workload_pool(t->w, c->user))
       continue;
-    held_ms[other->user] += overlap_ms(c->at_ms, to_ms, t->fates[i].begun_ms, t->fates[i].freed_ms);
-    is_active[other->user] |= overlap_ms(c->at_ms, to_ms, other->at_ms, t->fates[i].ended_ms) > 0;
+    held_ms[other->user] +=
+        harm_overlap_ms(c->at_ms, to_ms, t->fates[i].begun_ms, t->fates[i].freed_ms);
+    is_active[other->user] |=
+        harm_overlap_ms(c->at_ms, to_ms, other->at_ms, t->fates[i].ended_ms) > 0;
   }
   for (uint32_t i = 0; i < HARM_USERS; i++) {
     users += is_active[i];
@@ -73,7 +70,7 @@ static enum law law_of(const struct trial *t, uint32_t call) {
   const struct harm_call *c = &t->calls->of[call];
   const struct harm_fate *f = &t->fates[call];
   bool was_served = false;
-  if (f->was_cut || f->ended_ms < c->ready_ms)
+  if (f->was_cut || (!f->was_struck && !f->succeeded && f->ended_ms < c->ready_ms))
     return LAW_FINISH;
   if (f->was_struck || idle_ms_of(t, call, false) > HARM_IDLE_MS)
     return LAW_IDLE;
@@ -88,6 +85,13 @@ static enum law law_of(const struct trial *t, uint32_t call) {
   return was_served ? LAW_SHARE : LAW_ESTIMATE;
 }
 
+/* The part that the call has needed of the time that the yardstick has left it. */
+static double strain_of(const struct harm_call *c, const struct harm_fate *f) {
+  if (c->plain_ms >= c->gives_up_ms || f->was_struck)
+    return 0;
+  return f->succeeded ? (double)(f->ended_ms - c->plain_ms) / (c->gives_up_ms - c->plain_ms) : 1;
+}
+
 /* Only an ejection, a drain or a limit may keep a slot unused. A slot may also wait for a request
  * that is on its way. */
 static bool must_never_idle(const struct workload *w) {
@@ -99,39 +103,53 @@ static bool must_never_idle(const struct workload *w) {
 }
 
 struct harm harm_judge(const struct workload *w, const struct harm_calls *calls,
-                       const struct harm_fate *fates, uint32_t plain_losses) {
+                       const struct harm_record *record, uint32_t plain_losses) {
+  const struct harm_fate *fates = record->of;
   static struct trial t;
   const char *texts[LAW_COUNT] = { "", "", "", "" };
-  uint32_t by_law[LAW_COUNT] = { 0 }, lost = 0;
+  uint32_t by_law[LAW_COUNT] = { 0 }, by_fault[KNOWN_COUNT + 1] = { 0 };
   struct harm h = { .allowed = MAX(2, calls->count / 100) };
   memset(&t, 0, sizeof(t));
-  t.w = w, t.calls = calls, t.fates = fates;
+  t.w = w, t.calls = calls, t.record = record, t.fates = fates;
   for (uint32_t i = 0; i < calls->count; i++) {
     const struct harm_fate *f = &fates[i];
-    for (uint32_t tick = f->begun_ms / TICK_MS; tick <= f->freed_ms / TICK_MS && tick < TICKS;
-         tick++)
+    for (uint32_t tick = f->begun_ms / HARM_TICK_MS;
+         tick <= f->freed_ms / HARM_TICK_MS && tick < HARM_TICKS; tick++)
       t.running[f->process][workload_pool(w, calls->of[i].user)][tick]++;
   }
   for (uint32_t i = 0; i < calls->count; i++) {
     const struct harm_call *c = &calls->of[i];
     if (must_never_idle(w))
       h.idle_ms = MAX(h.idle_ms, idle_ms_of(&t, i, true));
-    if (!harm_is_good(c))
+    if (harm_is_good(c)) /* law 4 can only be broken for what is under way for long */
+      h.strain[LAW_FINISH] += (double)(c->ready_ms - c->at_ms) / HARM_LAST_MS / calls->count;
+    if (!harm_is_good(c) || (fates[i].succeeded && fates[i].ended_ms <= c->plain_ms))
       continue;
-    const enum law law = fates[i].succeeded ? LAW_SHARE : law_of(&t, i);
-    if (fates[i].succeeded) {
-      h.strain =
-          MAX(h.strain, (double)(fates[i].ended_ms - c->at_ms) / (c->gives_up_ms - c->at_ms));
-    } else if (law == LAW_IDLE || law == LAW_FINISH || !has_had_share(&t, i)) {
-      lost++;
-      by_law[law]++;
-      texts[law] = fates[i].text;
-    }
+    const enum law law = law_of(&t, i);
+    if (law != LAW_IDLE && law != LAW_FINISH && has_had_share(&t, i))
+      continue;
+    const enum known known =
+        law == LAW_FINISH ? KNOWN_COUNT : known_fault(w, calls, fates, i, idle_ms_of(&t, i, false));
+    if (known == KNOWN_COUNT)
+      h.strain[law] += pow(strain_of(c, &fates[i]), 4) / (h.allowed + 1);
+    if (fates[i].succeeded)
+      continue;
+    by_fault[known]++;
+    by_law[law] += known == KNOWN_COUNT;
+    texts[law] = known == KNOWN_COUNT ? fates[i].text : texts[law];
   }
   const bool is_broken = w->trouble != HARM_NONE && w->trouble != HARM_REDEPLOY;
-  h.calls = lost - MIN(lost, plain_losses + (is_broken ? YARDSTICK_LEARNS : 0));
+  /* Known faults use up what a broken part may cost, before any other loss does. */
+  uint32_t spared = plain_losses + (is_broken ? YARDSTICK_LEARNS : 0);
+  for (enum known known = KNOWN_ERRORS; known < KNOWN_COUNT; known++) {
+    h.known[known] = by_fault[known] - MIN(by_fault[known], spared);
+    spared -= MIN(by_fault[known], spared);
+  }
+  h.calls = by_fault[KNOWN_COUNT] - MIN(by_fault[KNOWN_COUNT], spared);
   for (enum law law = LAW_IDLE; law < LAW_COUNT && h.calls > h.allowed; law++)
     h.law = by_law[law] > by_law[h.law] ? law : h.law;
+  if (h.calls > h.allowed && by_law[LAW_FINISH] > h.allowed) /* seen, while others are inferred */
+    h.law = LAW_FINISH;
   h.text = texts[h.law];
   return h;
 }

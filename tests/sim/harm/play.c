@@ -1,6 +1,8 @@
 /* tests/sim/harm/play.c */
 #include "play.h"
 
+#include <string.h>
+
 #include "../harmless/node.h"
 
 #define LINK_BYTES_S 125000000U
@@ -42,9 +44,10 @@ void harm_play(struct harm_stage *stage, const struct pki *pki, const char *dir)
   for (uint32_t i = 0; i < HARM_USERS; i++)
     add_host(&plan, ROLE_CLIENT, 0, w->users[i].link_bytes_s);
   for (uint32_t i = 0; i < stage->calls->count; i++)
-    stage->fates[i] = (struct harm_fate){ .begun_ms = HARM_NEVER,
-                                          .freed_ms = HARM_NEVER,
-                                          .ended_ms = HARM_NEVER };
+    stage->record->of[i] = (struct harm_fate){ .begun_ms = HARM_NEVER,
+                                               .freed_ms = HARM_NEVER,
+                                               .ended_ms = HARM_NEVER };
+  memset(stage->record->was_away, 0, sizeof(stage->record->was_away));
   machines_start(&plan);
   for (uint32_t i = 0; i < plan.host_count; i++) {
     struct programs *here = &programs[i];

@@ -10,7 +10,7 @@
 struct harm_stage {
   const struct workload *w;
   const struct harm_calls *calls;
-  struct harm_fate *fates;
+  struct harm_record *record;
   uint32_t ended;
 };
 
@@ -24,7 +24,7 @@ static inline const char *harm_method(const struct harm_user *u) {
   return names[u->method][u->streams];
 }
 
-/* play.c: fills stage->fates. It frees nothing, so a process plays only once. */
+/* play.c: fills stage->record. It frees nothing, so a process plays only once. */
 void harm_play(struct harm_stage *stage, const struct pki *pki, const char *dir);
 
 /* user.c: a program on librpcnet, on the running machine. */
@@ -38,7 +38,8 @@ struct harm_process {
   uint32_t idx;
   struct rpcnet_app *app; /* NULL: it does not run */
   uint64_t start_ns;
-  uint64_t cut_ns; /* the end of its drain; 0: it does not drain */
+  uint64_t cut_ns;  /* the end of its drain; 0: it does not drain */
+  uint32_t left_ms; /* when it last stopped taking calls */
   bool has_restarted, crashes;
   uint32_t running[2];
   struct rn_list jobs; /* in the order of their arrival */

@@ -42,7 +42,7 @@ static void begin(struct harm_process *p, struct job *j) {
   const struct harm_call *c = &p->stage->calls->of[j->number];
   const bool is_struck = workload_is_broken(w, p->idx, harm_now_ms());
   const bool hangs = is_struck && w->trouble == HARM_HANGS;
-  struct harm_fate *f = &p->stage->fates[j->number];
+  struct harm_fate *f = &p->stage->record->of[j->number];
   machine_trace("call %u of user %u begins in process %u", j->number, c->user, p->idx);
   ++*running_of(p, j);
   f->begun_ms = harm_now_ms();
@@ -58,7 +58,7 @@ static void begin(struct harm_process *p, struct job *j) {
 static void drop(struct harm_process *p, struct job *j) {
   if (j->due_ns != 0) {
     --*running_of(p, j);
-    p->stage->fates[j->number].freed_ms = harm_now_ms();
+    p->stage->record->of[j->number].freed_ms = harm_now_ms();
   }
   rn_list_remove(&j->node);
 }
@@ -103,13 +103,16 @@ static void end(struct harm_process *p) {
   for (struct rn_list *at = p->jobs.next, *next = NULL; at != &p->jobs; at = next) {
     struct job *j = RN_LIST_ENTRY(at, struct job, node);
     next = at->next;
-    p->stage->fates[j->number].was_struck |= p->crashes;
-    p->stage->fates[j->number].was_cut = !p->crashes;
+    p->stage->record->of[j->number].was_struck |= p->crashes;
+    p->stage->record->of[j->number].was_cut = !p->crashes;
     drop(p, j);
   }
   if (p->crashes) /* or the library would say that it leaves in order */
     (void)shutdown(p->app->workers[0].sock, SHUT_WR);
   rpcnet_app_close(p->app);
+  for (uint32_t tick = (p->cut_ns != 0 ? p->left_ms : harm_now_ms()) / HARM_TICK_MS;
+       tick <= (harm_now_ms() + HARM_RESTART_MS) / HARM_TICK_MS && tick < HARM_TICKS; tick++)
+    p->stage->record->was_away[p->idx][tick] = true;
   p->app = NULL;
   p->crashes = false;
   p->cut_ns = 0;
@@ -125,6 +128,7 @@ static void drain_if_due(struct harm_process *p) {
     return;
   machine_trace("process %u gets SIGTERM", p->idx);
   p->has_restarted = true;
+  p->left_ms = harm_now_ms();
   p->cut_ns = machine_now_ns + w->drain_ms * RN_NS_PER_MS;
   rpcnet_app_drain(p->app);
 }
@@ -140,7 +144,7 @@ bool harm_process_run(struct harm_process *p, const char *socket) {
   for (struct rn_list *at = p->jobs.next, *next = NULL; at != &p->jobs && !has_ended; at = next) {
     struct job *j = RN_LIST_ENTRY(at, struct job, node);
     const bool has_slot = *running_of(p, j) < p->stage->w->slots;
-    const bool is_given_up = p->stage->fates[j->number].ended_ms != HARM_NEVER;
+    const bool is_given_up = p->stage->record->of[j->number].ended_ms != HARM_NEVER;
     next = at->next;
     if (j->due_ns == 0 && has_slot && !is_given_up)
       begin(p, j);

@@ -27,7 +27,7 @@ struct harm_client {
 
 static void on_done(void *user, const struct rpcnet_answer *a) {
   struct call *call = user;
-  struct harm_fate *f = &call->stage->fates[call->number];
+  struct harm_fate *f = &call->stage->record->of[call->number];
   f->ended_ms = harm_now_ms();
   f->succeeded = a->code == RPCNET_CODE_OK;
   if (!f->succeeded)

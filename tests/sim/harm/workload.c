@@ -9,6 +9,7 @@
 
 #define HANDSHAKE_BYTES 6000U
 #define CALL_BYTES      500U   /* with its acknowledgements and its cancellation */
+#define BEFORE_PAUSE_MS 750U   /* a request that is whole by then has a quarter to spare */
 #define CALLING_MS      90000U /* a user makes no call later than this after its first */
 
 struct setting {
@@ -57,6 +58,7 @@ static const struct setting of_user[] = {
   SETTING(harm_user, patience, HARM_NAMED, HARM_HANGS_UP),
   SETTING(harm_user, quit_percent, 0, 0, 0, 0, 3, 30, 100),
   SETTING(harm_user, quit_ms, 1000, 100, 3000, 8000, 20000),
+  SETTING(harm_user, quit_varies, 0, 1),
   SETTING(harm_user, bad_first, 0, 5, 20),
   SETTING(harm_user, bad_calls, 0, 0, 0, 0, 0, 3, 12, 40),
   SETTING(harm_user, bytes, 0, 0, 0, 0, 0, 20000, 160000, 1000000),
@@ -94,15 +96,23 @@ void workload_simplest(struct workload *w) {
 }
 
 void workload_draw(struct workload *w, struct rn_rng *rng) {
-  for (size_t i = 0; i < SETTINGS; i++)
-    draw_one(w, i, rng);
+  const uint64_t simple_thirds = rn_rng_below(rng, 3); /* rare cases drown among many features */
+  workload_simplest(w);
+  for (size_t i = 0; i < SETTINGS; i++) {
+    const struct setting *s = setting_at(i);
+    if (s->values[0] != s->values[1] || rn_rng_below(rng, 3) >= simple_thirds)
+      draw_one(w, i, rng);
+  }
   for (uint64_t i = 1 + rn_rng_below(rng, HARM_USERS); i < HARM_USERS; i++)
     w->users[i].calls = 0;
 }
 
 void workload_mutate(struct workload *w, struct rn_rng *rng) {
-  for (uint64_t left = 1 + rn_rng_below(rng, 4); left > 0; left--)
+  for (uint64_t left = 1 + rn_rng_below(rng, 4); left > 0;) {
+    const struct workload before = *w;
     draw_one(w, rn_rng_below(rng, SETTINGS), rng);
+    left -= !workload_are_alike(w, &before);
+  }
 }
 
 bool workload_shrink(struct workload *w, uint32_t number) {
@@ -170,8 +180,9 @@ static double link_ms_at(const struct harm_user *u, double at_ms) {
   return at_ms - fmin(fmax(at_ms - pause_ms, 0), 2.0 * u->pause_ms);
 }
 
+/* Headers take a tenth. A large request also overflows a slow link, and QUIC repeats much of it. */
 static double carried_ms(const struct harm_user *u, double bytes) {
-  return 1100 * bytes / u->link_bytes_s;
+  return (u->link_bytes_s <= 100000 && bytes > 16384 ? 1600 : 1100) * bytes / u->link_bytes_s;
 }
 
 /* A client sends its open requests side by side, so they share its link equally. */
@@ -193,7 +204,7 @@ static void carry(const struct workload *w, const struct harm_user *u, struct ha
       done_at[come++] = share_ms + carried_ms(u, (u->streams == 0 ? u->bytes : 0) + CALL_BYTES);
     else
       calls[done++].ready_ms =
-          (uint32_t)now_ms + 1 + (now_ms < u->at_ms + 1000 ? 0 : 2 * u->pause_ms);
+          (uint32_t)now_ms + 1 + (now_ms < u->at_ms + BEFORE_PAUSE_MS ? 0 : 2 * u->pause_ms);
   }
 }
 
@@ -205,12 +216,15 @@ static void add_calls(const struct workload *w, uint32_t user, struct harm_calls
   double at_ms = u->at_ms;
   for (uint32_t i = 0; i < u->calls && at_ms < u->at_ms + CALLING_MS && out->count < HARM_CALLS;
        i++) {
-    const bool quits = rn_rng_below(&rng, 100) < u->quit_percent && u->quit_ms < u->patience_ms;
+    const uint32_t quit_ms = u->quit_varies != 0
+                                 ? 1 + (uint32_t)rn_rng_below(&rng, UINT64_C(2) * u->quit_ms)
+                                 : u->quit_ms;
+    const bool quits = rn_rng_below(&rng, 100) < u->quit_percent && quit_ms < u->patience_ms;
     out->of[out->count++] =
         (struct harm_call){ .user = user,
                             .at_ms = (uint32_t)at_ms,
                             .job_ms = job_ms_of(u, &rng),
-                            .gives_up_ms = (uint32_t)at_ms + (quits ? u->quit_ms : u->patience_ms),
+                            .gives_up_ms = (uint32_t)at_ms + (quits ? quit_ms : u->patience_ms),
                             .is_bad = i >= u->bad_first && i < u->bad_first + u->bad_calls,
                             .quits = quits };
     at_ms -= log(1 - rn_rng_unit(&rng)) * u->gap_ms;

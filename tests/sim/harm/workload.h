@@ -7,6 +7,7 @@
 #pragma once
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/param.h>
 
 #include "../harmless/plan.h"
 #include "util/rng.h"
@@ -16,6 +17,8 @@
 #define HARM_CALLS      1200U /* of all users */
 #define HARM_RESTART_MS 1000U /* from the end of a process to its successor */
 #define HARM_LAST_MS    400000U
+#define HARM_TICK_MS    50U
+#define HARM_TICKS      (HARM_LAST_MS / HARM_TICK_MS)
 #define HARM_NEVER      UINT32_MAX
 
 enum harm_patience { HARM_NAMED, HARM_HANGS_UP };
@@ -38,6 +41,7 @@ struct harm_user {
   uint32_t job_ms, jobs;          /* enum harm_jobs */
   uint32_t patience_ms, patience; /* enum harm_patience */
   uint32_t quit_percent, quit_ms;
+  uint32_t quit_varies;          /* between nothing and twice that time */
   uint32_t bad_first, bad_calls; /* their inputs make the handler fail at once */
   uint32_t bytes, link_bytes_s;
   uint32_t pause_ms; /* of its link, a second after its first call */
@@ -59,6 +63,7 @@ struct harm_call {
   uint32_t user, at_ms, job_ms;
   uint32_t ready_ms; /* when a link without other traffic has carried its request */
   uint32_t gives_up_ms;
+  uint32_t plain_ms; /* when it ends in the yardstick, at the latest */
   bool is_bad, quits;
 };
 
@@ -67,12 +72,19 @@ struct harm_calls {
   struct harm_call of[HARM_CALLS]; /* user by user */
 };
 
-/* What has become of a call. A time is HARM_NEVER if that has not happened. */
+/* The outcome of a call. A time is HARM_NEVER if that has not happened. */
 struct harm_fate {
   uint32_t begun_ms, freed_ms, ended_ms; /* the first two by its last handler */
   uint32_t process;
   bool succeeded, was_struck, was_cut;
   char text[120]; /* of its error */
+};
+
+/* The outcome of a workload. */
+struct harm_record {
+  struct harm_fate of[HARM_CALLS];
+  /* Whether a process has drained or been down, at any time of each tick. */
+  bool was_away[HARM_PROCESSES][HARM_TICKS];
 };
 
 void workload_simplest(struct workload *w);
@@ -87,6 +99,12 @@ bool workload_read(struct workload *w, const char *text);
 void workload_print(const struct workload *w);
 
 void workload_calls(const struct workload *w, struct harm_calls *out);
+
+static inline uint32_t harm_overlap_ms(uint32_t from_ms, uint32_t to_ms, uint32_t begin_ms,
+                                       uint32_t end_ms) {
+  return MIN(to_ms, end_ms) > MAX(from_ms, begin_ms) ? MIN(to_ms, end_ms) - MAX(from_ms, begin_ms)
+                                                     : 0;
+}
 
 static inline bool harm_is_good(const struct harm_call *c) { return !c->is_bad && !c->quits; }
 

@@ -5,7 +5,7 @@
 #include <sys/param.h>
 
 #define TRIP_MS 3U /* from the end of a job to its caller, or to the next job of its slot */
-#define ROUNDS  4U /* a workload must not pass only by a lucky slot, order or delay */
+#define ROUNDS  5U /* a workload must not pass only by a lucky slot, order or delay */
 
 enum state { COMES, WAITS, RUNS, OVER };
 
@@ -23,12 +23,14 @@ struct process {
 
 struct queue {
   const struct workload *w;
-  const struct harm_calls *calls;
+  struct harm_calls *calls;
   struct rn_rng rng;
   uint32_t now_ms, failures, lost;
+  uint32_t hung; /* other calls in a hung process. In another order, these would be good ones */
   uint32_t last; /* the process that was chosen last */
   bool counts, has_restarted;
   bool rotates; /* among the processes that may take a call; else it prefers the least busy */
+  bool errs;    /* about which is the least busy; and drains must have a quarter to spare */
   struct process processes[HARM_PROCESSES];
   struct job jobs[HARM_CALLS]; /* in the order of their arrival */
 };
@@ -40,7 +42,7 @@ static const struct harm_call *call_of(const struct queue *q, const struct job *
 }
 
 static void end(struct queue *q, struct job *j, bool is_done) {
-  const struct harm_call *c = call_of(q, j);
+  struct harm_call *c = &q->calls->of[j->call];
   const bool is_in_time =
       is_done && q->now_ms + ((c->gives_up_ms - c->at_ms) / 4) <= c->gives_up_ms;
   if (j->process != HARM_NEVER)
@@ -48,8 +50,10 @@ static void end(struct queue *q, struct job *j, bool is_done) {
   if (j->state == RUNS)
     q->processes[j->process].running[workload_pool(q->w, c->user)]--;
   j->state = OVER;
+  c->plain_ms = MAX(c->plain_ms, q->now_ms);
   q->failures += j->is_struck && !is_in_time;
   q->lost += harm_is_good(c) && !is_in_time;
+  q->hung += !harm_is_good(c) && !is_in_time && j->is_struck && q->w->trouble == HARM_HANGS;
   q->counts &= is_in_time || j->is_struck || !harm_is_good(c);
 }
 
@@ -75,7 +79,7 @@ static void drain(struct queue *q) {
   for (uint32_t i = 0; i < process_count(q->w); i++) {
     struct process *p = &q->processes[i];
     if (begins && workload_strikes(q->w, i))
-      p->cut_ms = q->now_ms + q->w->drain_ms;
+      p->cut_ms = q->now_ms + q->w->drain_ms - (q->errs ? q->w->drain_ms / 4 : 0);
     if (p->cut_ms != 0 && (p->open == 0 || q->now_ms >= p->cut_ms))
       end_process(q, i, false);
   }
@@ -85,15 +89,18 @@ static uint32_t choose(struct queue *q, const struct harm_call *c) {
   const struct workload *w = q->w;
   const uint32_t first =
       q->rotates ? q->last + 1 : (uint32_t)rn_rng_below(&q->rng, process_count(w));
-  uint32_t best = HARM_NEVER;
+  uint32_t best = HARM_NEVER, least = HARM_NEVER;
   for (uint32_t n = 0; n < process_count(w); n++) {
     const uint32_t i = (first + n) % process_count(w);
     const struct process *p = &q->processes[i];
+    const uint32_t load =
+        q->rotates ? 0 : p->open + (q->errs ? (uint32_t)rn_rng_below(&q->rng, 4) : 0);
     if (workload_reaches(w, c->user, i) && p->cut_ms == 0 && q->now_ms >= p->up_ms &&
         (q->failures < YARDSTICK_LEARNS || !workload_is_broken(w, i, q->now_ms)) &&
-        (w->hides_slots != 0 || p->running[workload_pool(w, c->user)] < w->slots) &&
-        (best == HARM_NEVER || (!q->rotates && p->open < q->processes[best].open)))
+        (w->hides_slots != 0 || p->running[workload_pool(w, c->user)] < w->slots) && load < least) {
       best = i;
+      least = load;
+    }
   }
   q->last = best != HARM_NEVER ? best : q->last;
   return best;
@@ -166,18 +173,21 @@ static int by_arrival(const void *a, const void *b) {
                                 : (int)x->call - (int)y->call;
 }
 
-uint32_t yardstick_losses(const struct workload *w, const struct harm_calls *calls) {
+uint32_t yardstick_losses(const struct workload *w, struct harm_calls *calls) {
   static struct queue q;
   uint32_t most = 0;
-  for (uint32_t round = 0; round < ROUNDS; round++) {
+  for (uint32_t round = 0; round < (w->hides_slots != 0 ? 4 * ROUNDS : ROUNDS); round++) {
     q = (struct queue){ .w = w, .calls = calls, .counts = calls->count > 0, .rotates = round == 0 };
     rn_rng_init(&q.rng, round);
+    q.errs = round >= ROUNDS; /* in hidden queues, luck decides who waits behind a long job */
+    /* Others must not have room only because a broken part has failed some long jobs. */
+    q.failures = round == ROUNDS - 1 ? YARDSTICK_LEARNS : 0;
     for (uint32_t i = 0; i < calls->count; i++) {
       const struct harm_call *c = &calls->of[i];
       const uint32_t rank = (c->user + round) % HARM_USERS;
       /* Long jobs must not leave room for others only because their link is slow. */
       const uint32_t ready_ms =
-          c->ready_ms - (round >= 2 ? (c->ready_ms - c->at_ms) / (round - 1) : 0);
+          c->ready_ms - (round == 2 || round == 3 ? (c->ready_ms - c->at_ms) / (round - 1) : 0);
       q.jobs[i] = (struct job){ .call = i,
                                 .process = HARM_NEVER,
                                 .ready_ms = ready_ms,
@@ -189,7 +199,7 @@ uint32_t yardstick_losses(const struct workload *w, const struct harm_calls *cal
       q.counts &= q.now_ms < HARM_LAST_MS;
     if (!q.counts || q.lost > YARDSTICK_LEARNS)
       return HARM_NEVER;
-    most = MAX(most, q.lost);
+    most = MAX(most, q.lost + q.hung);
   }
   return most;
 }

@@ -60,6 +60,7 @@ static void on_start(void *ctx, struct rn_dispatch_job *job,
   c->count = choice->count;
   c->stream = stream_open(c, c->ticket.slot, d->connection);
   c->stream->call = c;
+  c->stream->origin = 1 + CLIENTS_MAX + d->director;
   c->stream->entry.ticket = choice->ticket;
 }
 
@@ -148,9 +149,10 @@ static int on_claim(void *ctx, struct rn_post *post, struct rn_dispatch_job *job
     return RN_ERR_PROTO;
   struct stream *s = stream_open(OWNER(job, call, job), worker->port, d->connection);
   s->post = post;
+  s->origin = 1 + CLIENTS_MAX + d->director;
   s->entry.is_claim = true;
   s->entry.ticket = post->ticket;
-  s->age_ns = age_ns;
+  (void)age_ns;
   post->claim = s;
   return RN_OK;
 }

@@ -43,7 +43,7 @@ struct stream {
   uint32_t worker, method, room;
   uint64_t work_ns;
   uint64_t budget_ns; /* a call: its time left, or 0 */
-  uint64_t age_ns;    /* a claim */
+  uint32_t origin;    /* its client, or the machine of its director */
   bool by_ticket;     /* of its grant */
   bool ends_behind;   /* the claim has ended while its grant was on its way */
   /* At the worker. */

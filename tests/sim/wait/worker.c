@@ -125,6 +125,10 @@ static uint64_t rtt_ns(void *ctx, const struct rn_entry *e) {
   return (void)ctx, (void)e, world.plan.rtt_ns;
 }
 
+static uint32_t origin(void *ctx, const struct rn_entry *e) {
+  return (void)ctx, OWNER(e, stream, entry)->origin;
+}
+
 static bool keeps_up(void *ctx, uint32_t thread) { return (void)ctx, (void)thread, true; }
 
 void worker_arrives(struct rn_timer *t) {
@@ -140,7 +144,7 @@ void worker_arrives(struct rn_timer *t) {
   e->method = &l->methods[s->method];
   enum rn_verdict verdict = RN_PLACED;
   if (e->is_claim) {
-    verdict = rn_admission_claim(&l->admission, e, s->age_ns, 0);
+    verdict = rn_admission_claim(&l->admission, e, 0);
   } else if (w->service != SERVICE_PLAIN) {
     e->no_queue = s->from != NULL;
     e->w.since_ns = now();
@@ -202,9 +206,13 @@ void worker_trouble(uint32_t idx, enum trouble trouble, uint64_t lasts_ns) {
 }
 
 static void begin_lcore(struct worker *w, uint32_t idx, void *shared, void *tickets) {
-  static const struct rn_admission_ops ops = {
-    .start = on_start, .grant = on_grant, .end = on_end, .rtt_ns = rtt_ns, .keeps_up = keeps_up
-  };
+  static const struct rn_admission_ops ops = { .start = on_start,
+                                               .grant = on_grant,
+                                               .end = on_end,
+                                               .rtt_ns = rtt_ns,
+                                               .least_rtt_ns = rtt_ns,
+                                               .origin = origin,
+                                               .keeps_up = keeps_up };
   const struct plan *plan = &world.plan;
   const bool has_group = w->service == SERVICE_GROUP || w->service == SERVICE_BOTH;
   const struct rn_thread thread = { .open_most = OPEN_CALLS,

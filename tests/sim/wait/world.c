@@ -90,6 +90,7 @@ struct stream *stream_open(const struct call *c, uint32_t worker, uint32_t conne
                         .method = c->method,
                         .work_ns = c->work_ns,
                         .is_hit = c->is_hit,
+                        .origin = 1 + connection,
                         .entry.w.client = connection };
   if (c->deadline_ns != 0 && !p->is_silent)
     s->budget_ns = end_ns > now() ? end_ns - now() : 1;

@@ -18,7 +18,7 @@ async def busy(scene: Scene, waiting: int) -> tuple[Service, Service, list[str]]
     return first, second, names
 
 
-async def drain(scene: Scene, service: Service, node: Node) -> None:
+async def drain(scene: Scene, service: Service, node: Node, is_last: bool = False) -> None:
     # A director that knows of no other offer takes this service for its last resort. A node renews its offer once a second.
     await asyncio.sleep(1.1)
     await eventually(lambda: [worker.id for worker in scene.cluster.workers
@@ -26,6 +26,10 @@ async def drain(scene: Scene, service: Service, node: Node) -> None:
     service.process.terminate()
     await eventually(lambda: {app["state"] for app in node.ask("apps")["applications"]}, {"leaving"}, "the states of the service's threads")
     await scene.finish(service.running())
+    async with asyncio.timeout(PATIENCE_S):
+        while is_last and service.process.poll() is None:  # as the last resort, it may begin waiting jobs, and must finish them
+            await scene.finish(service.running())
+            await asyncio.sleep(0.02)
     await eventually(service.process.poll, 0, "the status of the service")
 
 
@@ -139,9 +143,9 @@ async def all_redeployed(scene: Scene) -> None:
     """jobs go on waiting while no worker serves their method"""
     *old, _ = await busy(scene, 6)
     for service, node in zip(old, scene.cluster.workers, strict=True):
-        await drain(scene, service, node)
+        await drain(scene, service, node, is_last=service is old[-1])
     scene.submit(2)
-    await scene.settles([0, 0], 8)
+    await scene.settles([0, 0], sum(not job.done() for job in scene.jobs.values()))
     await scene.serve(scene.cluster.workers[1])
 
 

@@ -49,7 +49,7 @@ static int setup(void **state) {
     { .name = "job", .request = on_request, .keeps_time = true },
     { "feed", RN_HANDLER_STREAMING, .open = on_open, .item = on_worker_item, .end = rn_call_end },
   };
-  static _Alignas(64) uint8_t places[1024];
+  static _Alignas(64) uint8_t places[sizeof(struct rn_accounts) + 2048];
   (void)state;
   memset(places, 0, sizeof(places));
   memset(&seen, 0, sizeof(seen));

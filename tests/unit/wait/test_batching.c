@@ -12,7 +12,7 @@
 static struct rn_admission a;
 static struct rn_wheel wheel;
 static struct rn_wait_method quick, job;
-static _Alignas(64) uint8_t shared[1U << 18];
+static _Alignas(64) uint8_t shared[1U << 19];
 static bool are_asleep;
 
 static bool sleeps(void *ctx, uint32_t thread) { return (void)ctx, (void)thread, are_asleep; }

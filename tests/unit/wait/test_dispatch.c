@@ -65,7 +65,8 @@ static void pass(uint64_t ns) {
 
 /* All jobs wait for this worker, from 100 s to 101 s. */
 static void begin(enum worker owner, uint64_t gone_ns) {
-  static _Alignas(64) uint8_t memory[1U << 17];
+  static _Alignas(64) uint8_t memory[1U << 18];
+  static _Alignas(64) uint8_t counts[sizeof(struct rn_accounts) + 4096];
   static const uint64_t grace_ns = 60 * SECOND;
   static const struct rn_dispatch_ops ops = { .pick = on_pick,
                                               .start = on_start,
@@ -75,6 +76,7 @@ static void begin(enum worker owner, uint64_t gone_ns) {
                                               .is_stalled = on_is_stalled };
   const struct rn_dispatch_params p = {
     .limits = { .waiting = 100, .clients = 1, .queues = 4, .posts = 4 },
+    .slots = { .shared = memset(counts, 0, sizeof(counts)), .lcores = 1 },
     .grace_ns = &grace_ns,
     .wheel = &wheel,
     .ops = &ops
@@ -136,4 +138,27 @@ TEST(a_stalled_client_holds_no_claim_and_loses_no_job) {
   pass(SECOND);
   assert_int_equal(claims, 1);
   assert_int_equal(d->stats.waiting, JOBS);
+}
+
+/* Two jobs of each method are always open. */
+TEST(methods_share_the_time_under_max_per_worker) {
+  static const uint64_t job_ns[] = { SECOND, SECOND / 20 };
+  uint64_t held_ns[2] = { 0 };
+  begin(IDLE, 0);
+  for (uint32_t i = 0; held_ns[0] < 20 * SECOND; i = (i + 1) % JOBS) {
+    if (verdicts[i] != RN_PLACED)
+      continue;
+    if (jobs[i].most != 0) {
+      pass(job_ns[i % 2]);
+      held_ns[i % 2] += job_ns[i % 2];
+      rn_dispatch_end(d, &jobs[i], true);
+      rn_dispatch_give(d, IDLE);
+    }
+    jobs[i] = (struct rn_dispatch_job){ .w.since_ns = rn_wheel_now(&wheel),
+                                        .method = 2000 + (1000 * (i % 2)),
+                                        .most = 1 };
+    verdicts[i] = rn_dispatch_wait(d, &jobs[i]);
+    pass(SECOND / 50);
+  }
+  assert_in_range(held_ns[1], 10 * SECOND, 21 * SECOND);
 }

@@ -13,6 +13,7 @@
 
 static struct rn_wheel wheel;
 static struct rn_queues all;
+static struct rn_accounts accounts;
 static struct rn_queue q;
 static struct rn_overload times;
 static struct rn_queue_entry waiters[WAITERS];
@@ -33,7 +34,10 @@ static void begin(uint32_t limit) {
   memset(memory, 0, sizeof(memory));
   memset(waiters, 0, sizeof(waiters));
   rn_wheel_init(&wheel, 1000 * MS);
-  all = (struct rn_queues){ .wheel = &wheel, .is_held = is_held, .refuse = on_refuse };
+  memset(&accounts, 0, sizeof(accounts));
+  all = (struct rn_queues){
+    .wheel = &wheel, .accounts = &accounts, .is_held = is_held, .refuse = on_refuse
+  };
   rn_share_init(memory,
                 &(struct rn_share_config){ .total = limit, .holders = CLIENTS, .whole = true },
                 &all.share);
@@ -53,15 +57,20 @@ static void come(const char *clients, uint32_t key, uint64_t budget_ns) {
                                              .caller_key = key };
     verdicts[made] = rn_queue_make_room(&q, &waiters[made]) ? RN_WAITS : RN_QUEUE_FULL;
     if (verdicts[made] == RN_WAITS)
-      rn_queue_join(&q, &waiters[made], now_ns);
+      rn_queue_join(&q, &waiters[made], false);
     pass(MS);
   }
+}
+
+static void serve(struct rn_queue_entry *w) {
+  rn_clock_served(w->queue->clock, w->queue->name, rn_wheel_now(&wheel));
+  rn_queue_serve(w);
 }
 
 static void are_served_as(const char *order) {
   for (; *order != '\0'; order++) {
     assert_ptr_equal(rn_queue_choose(&q, &times), &waiters[*order - '0']);
-    rn_queue_serve(&waiters[*order - '0']);
+    serve(&waiters[*order - '0']);
     pass(MS);
   }
 }
@@ -79,52 +88,122 @@ TEST(newcomers_wait_for_one_job_of_a_batch) {
   are_served_as("0");
   come("bc", 0, 0);
   are_served_as("4");
-  come("d", 0, 0); /* the batch has waited for a whole job by now */
-  are_served_as("5162");
+  come("d", 0, 0);
+  are_served_as("5612");
   come("a", 2, 0);
   are_served_as("73");
 }
 
-/* The next call holds the slot for this long. */
-static uint32_t run_next(const uint64_t job_ms[], struct rn_queue *in) {
-  struct rn_queue_entry *w = rn_queue_choose(in, &times);
-  const uint64_t placed_ns = rn_wheel_now(&wheel), took_ns = job_ms[w->caller_key] * MS;
-  rn_queue_serve(w);
-  pass(took_ns);
-  rn_overload_held(&times, took_ns);
-  (void)rn_queue_end_job(in, &times, w, placed_ns);
+/* The next call holds the slot for the time of its key. Returns that key. */
+static uint32_t run_next(const uint64_t job_ms[]) {
+  struct rn_queue_entry *w = rn_queue_choose(&q, &times);
+  serve(w);
+  pass(job_ms[w->caller_key] * MS);
+  rn_queue_settle(&q, w, job_ms[w->caller_key] * MS, 1);
+  assert_int_equal(rn_queue_check(&q), RN_OK);
   return w->caller_key;
 }
 
 TEST(a_share_counts_time_between_clients_and_between_their_keys) {
-  static const uint64_t job_ms[] = { 0, 1000, 20 };
-  for (uint32_t same_client = 0; same_client < 2; same_client++) {
+  for (uint32_t i = 0; i < 6; i++) {
+    const uint64_t job_ms[] = { 0, 1000, (uint64_t[]){ 30, 300, 700 }[i / 2] };
     uint64_t held_ms[3] = { 0 };
     begin(1000);
-    for (uint32_t i = 0; i < 20; i++) {
+    for (uint32_t k = 0; k < 20; k++) {
       come("a", 1, 0);
-      come(same_client ? "aaaaaaaaaaaaaaaaaaaa" : "bbbbbbbbbbbbbbbbbbbb", 2, 0);
+      come(i % 2 == 0 ? "aaaaaaaaaaaaaaaaaaaa" : "bbbbbbbbbbbbbbbbbbbb", 2, 0);
     }
     while (held_ms[1] < 10000) {
-      const uint32_t key = run_next(job_ms, &q);
+      const uint32_t key = run_next(job_ms);
       held_ms[key] += job_ms[key];
-      assert_int_equal(rn_queue_check(&q), RN_OK);
     }
-    assert_in_range(held_ms[2], 4000, 7900);
+    assert_in_range(held_ms[2], 8900, 10000);
   }
 }
 
-/* The first caller always has a second call open, and the usual job still seems to be long. */
-TEST(a_turn_that_goes_on_passes_no_older_call) {
-  static const uint64_t job_ms[] = { 0, 10, 10 };
+TEST(a_caller_with_long_jobs_takes_only_its_part_of_many_slots) {
+  static const uint64_t job_ms[] = { 0, 1000, 100 };
+  uint32_t got[3] = { 0 };
+  begin(1000);
+  for (uint32_t i = 0; i < 20; i++) {
+    come("a", 1, 0);
+    come("bbbbbbbbbb", 2, 0);
+  }
+  for (uint32_t i = 0; i < 3; i++)
+    (void)run_next(job_ms);
+  for (uint32_t i = 0; i < 55; i++) { /* none of these jobs ends */
+    struct rn_queue_entry *w = rn_queue_choose(&q, &times);
+    got[w->caller_key]++;
+    serve(w);
+  }
+  assert_in_range(got[1], 4, 6);
+}
+
+TEST(a_caller_cannot_save_up_time) {
+  static const uint64_t job_ms[] = { 0, 100, 100 };
+  begin(1000);
+  come("b", 2, 0);
+  come("aaaaaaaaaaaaaaaaaaaa", 1, 0);
+  for (uint32_t i = 0; i < 10; i++)
+    (void)run_next(job_ms);
+  come("bbbb", 2, 0);
+  assert_in_range(run_next(job_ms) + run_next(job_ms) + run_next(job_ms), 4, 5);
+}
+
+TEST(ever_new_callers_do_not_starve_a_batch) {
+  static const uint64_t job_ms[] = { 0, 100, 100 };
+  uint32_t of_batch = 0;
+  begin(1000);
+  come("aaaaaaaaaaaaaaaaaaaa", 1, 0);
+  for (char client[2] = { (char)128 }; made < 120; client[0]++) {
+    come(client, 2, 0);
+    of_batch += run_next(job_ms) == 1;
+  }
+  assert_in_range(of_batch, 4, 12);
+}
+
+TEST(a_long_job_is_forgotten_when_the_queue_has_run_empty) {
+  static const uint64_t job_ms[] = { 0, 60000, 10 };
+  begin(1000);
+  come("a", 1, 0);
+  (void)run_next(job_ms);
+  q.clock->began_ns = rn_wheel_now(&wheel);
+  come("bbbb", 2, 0);
+  come("a", 1, 0);
+  assert_int_equal(run_next(job_ms), 2);
+  assert_int_equal(run_next(job_ms), 1);
+}
+
+TEST(one_long_job_does_not_lock_its_caller_out) {
+  uint64_t job_ms[] = { 0, 20, 300 };
   uint32_t before = 0;
   begin(1000);
-  rn_overload_held(&times, 60000 * MS);
-  come("aa", 1, 0);
-  come("b", 2, 0);
-  for (; before < 100 && run_next(job_ms, &q) == 1; before++)
-    come("aa", 1, 0);
-  assert_int_equal(before, 2);
+  come("aaa", 1, 0);
+  come("bbbbbbbbbbbbbbbbbbbb", 2, 0);
+  assert_int_equal(run_next(job_ms), 1);
+  job_ms[1] = 28000;
+  while (run_next(job_ms) != 1)
+    continue;
+  while (run_next(job_ms) != 1)
+    before++;
+  assert_in_range(before, 1, 4);
+}
+
+TEST(among_very_many_clients_each_gets_its_turn) {
+  struct rn_rng rng;
+  begin(1000);
+  rn_rng_init(&rng, 1);
+  for (; made < WAITERS; made++) {
+    waiters[made] = (struct rn_queue_entry){ .client = made / 2 };
+    rn_queue_join(&q, &waiters[made], false);
+  }
+  for (uint32_t i = 0; i < WAITERS; i++) {
+    struct rn_queue_entry *w = rn_queue_choose(&q, &times);
+    assert_int_equal((w - waiters) % 2, i / (WAITERS / 2));
+    serve(w);
+    rn_queue_settle(&q, w, (100 + rn_rng_below(&rng, 100)) * MS, 0);
+    assert_int_equal(rn_queue_check(&q), RN_OK);
+  }
 }
 
 /* A job ends without its caller, who has waited and lived that long. */
@@ -183,9 +262,9 @@ TEST(a_passed_call_lets_other_lcores_go_first_but_not_other_methods) {
   begin_overloaded();
   come("a", 0, 1000 * MS);
   pass(600 * MS);
-  assert_true(rn_queue_choose(&q, &times)->turn_ns > waiters[0].deadline_ns);
-  q.rival_ns = rn_wheel_now(&wheel);
-  assert_int_equal(rn_queue_choose(&q, &times)->turn_ns, waiters[0].since_ns);
+  assert_true(rn_queue_choose(&q, &times)->turn > RN_TURN_NEW);
+  rn_clock_served(q.clock, q.name + 1, rn_wheel_now(&wheel));
+  assert_int_equal(rn_queue_choose(&q, &times)->turn, q.clock->turn + 1);
 }
 
 TEST(a_client_keeps_its_turn_if_a_call_gives_up) {
@@ -199,7 +278,7 @@ TEST(a_call_that_comes_back_keeps_its_turn) {
   begin(100);
   come("abac", 0, 0);
   are_served_as("0");
-  rn_queue_join(&q, &waiters[0], waiters[0].turn_ns);
+  rn_queue_join(&q, &waiters[0], true);
   are_served_as("0132");
 }
 
@@ -213,30 +292,22 @@ TEST(keys_divide_the_turns_of_their_client) {
   are_served_as("05364712");
 }
 
-TEST(keys_beyond_the_limit_share_one_turn) {
-  begin(1000);
-  for (uint32_t key = 1; key <= RN_TURNS_KEYS + 10; key++)
-    come("a", key, 0);
-  assert_int_equal(q.turns.callers, RN_TURNS_KEYS + 1);
-  while (q.count > 0)
-    rn_queue_serve(rn_queue_choose(&q, &times));
-  assert_int_equal(rn_queue_check(&q), RN_OK);
-}
-
 /* As behind a gateway whose clients have a connection for each request. */
-TEST(newcomers_do_not_pass_the_keys_beyond_the_limit) {
-  const uint32_t waiting = RN_TURNS_KEYS + 50;
+TEST(many_keys_go_in_the_order_of_their_arrival_and_before_a_batch) {
+  static const uint64_t job_ms[] = { 0, 60000 };
   begin(1000);
-  for (uint32_t key = 1; key <= waiting; key++)
+  come("aaaa", 1, 0);
+  (void)run_next(job_ms);
+  q.job_us = 1000;
+  for (uint32_t key = 2; key < 300; key++)
     come("a", key, 0);
-  for (uint32_t served = 0; served < waiting + 2; served++) {
-    rn_queue_serve(rn_queue_choose(&q, &times));
-    if (made < WAITERS)
-      come("a", made + 1, 0);
+  for (uint32_t key = 2; key < 200; key++) {
+    struct rn_queue_entry *w = rn_queue_choose(&q, &times);
+    assert_int_equal(w->caller_key, key);
+    serve(w);
+    come("a", key + 298, 0);
     assert_int_equal(rn_queue_check(&q), RN_OK);
   }
-  for (uint32_t i = 0; i < waiting; i++)
-    assert_null(waiters[i].queue);
 }
 
 TEST(a_stalled_client_gets_no_slot_until_it_moves) {
@@ -298,13 +369,6 @@ TEST(a_call_with_time_for_many_jobs_keeps_its_turn) {
   are_served_as("01");
 }
 
-TEST(stale_calls_of_one_batch_keep_their_order) {
-  begin_overloaded();
-  come("aaa", 0, 1000 * MS);
-  pass(800 * MS);
-  are_served_as("012");
-}
-
 TEST(a_caller_below_its_share_keeps_its_turn_for_half_of_its_time) {
   begin_overloaded();
   come("a", 0, 1000 * MS);
@@ -314,7 +378,6 @@ TEST(a_caller_below_its_share_keeps_its_turn_for_half_of_its_time) {
   are_served_as("02");
 }
 
-/* Half of the clients have the same chain of the index. */
 TEST(two_queues_share_an_index) {
   struct rn_queue both[2];
   struct rn_rng rng;
@@ -332,7 +395,7 @@ TEST(two_queues_share_an_index) {
       w->client = (uint32_t)rn_rng_below(&rng, 8) * RN_TURNS_CHAINS / 2;
       w->caller_key = (uint32_t)rn_rng_below(&rng, 3);
       if (rn_queue_make_room(&both[i % 2], w))
-        rn_queue_join(&both[i % 2], w, w->since_ns);
+        rn_queue_join(&both[i % 2], w, i % 3 == 0);
     } else if (i % 2 == 0) {
       rn_queue_leave(rn_queue_visit(w->queue));
     } else if (rn_queue_choose(w->queue, &times) != NULL) {

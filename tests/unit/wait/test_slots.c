@@ -21,7 +21,7 @@ static void wake(void *ctx, uint32_t idx) {
 }
 
 static int setup(void **state) {
-  static _Alignas(64) uint8_t shared[1024];
+  static _Alignas(64) uint8_t shared[sizeof(struct rn_accounts) + 2048];
   (void)state;
   memset(shared, 0, sizeof(shared));
   for (uint32_t i = 0; i < LCORES; i++) {
@@ -33,22 +33,12 @@ static int setup(void **state) {
   return rn_slots_shared_bytes(LCORES, 1) > sizeof(shared);
 }
 
-TEST_WITH(an_lcore_learns_when_another_method_was_served_elsewhere, setup, NULL) {
-  rn_slots_served(&lcores[0], 7, 1U << 20U);
-  assert_int_equal(rn_slots_rival_ns(&lcores[1], 7), 0);
-  rn_slots_served(&lcores[2], 8, 2U << 20U);
-  assert_int_equal(rn_slots_rival_ns(&lcores[1], 7), UINT64_MAX);
-  rn_slots_served(&lcores[0], 7, 3U << 20U);
-  rn_slots_served(&lcores[0], 7, 4U << 20U);
-  assert_int_equal(rn_slots_rival_ns(&lcores[1], 7), 3U << 20U);
-}
-
 /* A pass for one call. */
-static bool is_placed(struct rn_slots *p, uint32_t most, uint64_t turn_ns) {
+static bool is_placed(struct rn_slots *p, uint32_t most, uint64_t turn) {
   rn_slots_begin(p);
-  const bool got = rn_slots_free(p, 0, most, turn_ns) > 0 && rn_slots_take(p, 0, most);
+  const bool got = rn_slots_free(p, 0, most, turn) > 0 && rn_slots_take(p, 0, most);
   if (!got)
-    rn_slots_want(p, 0, most, turn_ns);
+    rn_slots_want(p, 0, most, turn);
   rn_slots_end(p);
   return got;
 }
@@ -117,14 +107,14 @@ static void on_start(void *ctx, struct rn_entry *e) { (void)ctx, running = e; }
 static void on_grant(void *ctx, struct rn_entry *e) { (void)ctx, (void)e; }
 static void on_end(void *ctx, struct rn_entry *e, enum rn_verdict why) {
   (void)ctx;
-  assert_int_equal(why, RN_SHED);
+  assert_true(why == RN_SHED || (why == RN_PLACED && e->is_claim));
   shed = e;
 }
 static uint64_t no_rtt(void *ctx, const struct rn_entry *e) { return (void)ctx, (void)e, 0; }
 
 static int setup_queues(void **state) {
   static const struct rn_admission_ops ops = {
-    .start = on_start, .grant = on_grant, .end = on_end, .rtt_ns = no_rtt
+    .start = on_start, .grant = on_grant, .end = on_end, .rtt_ns = no_rtt, .least_rtt_ns = no_rtt
   };
   (void)setup(state);
   memset(both, 0, sizeof(both));
@@ -213,11 +203,11 @@ TEST_WITH(a_call_can_pass_its_own_queue_for_the_only_slot, setup_queues, NULL) {
 
 static void claim(struct rn_entry *e) {
   *e = (struct rn_entry){ .method = &both[0].wait, .w.client = 1 };
-  assert_int_equal(rn_admission_claim(&both[0].admission, e, RN_CLAIM_AGE_NS, 1), RN_WAITS);
+  assert_int_equal(rn_admission_claim(&both[0].admission, e, 1), RN_WAITS);
   pass(50);
 }
 
-TEST_WITH(old_claims_neither_pass_a_call_twice_nor_keep_its_slot, setup_queues, NULL) {
+TEST_WITH(claims_neither_pass_a_call_twice_nor_keep_its_slot, setup_queues, NULL) {
   static struct rn_entry calls[2], claims[3];
   come(&calls[0], 0, 0);
   come(&calls[1], 0, 0);
@@ -232,4 +222,21 @@ TEST_WITH(old_claims_neither_pass_a_call_twice_nor_keep_its_slot, setup_queues, 
   claim(&claims[2]);
   (void)next_job();
   assert_true(claims[2].state == RN_ENTRY_GRANTED && !claims[2].has_thread);
+}
+
+TEST_WITH(a_claim_pays_for_the_time_of_its_reservation, setup_queues, NULL) {
+  static struct rn_entry calls[4], quick, claims[2];
+  for (uint32_t i = 0; i < 4; i++)
+    come(&calls[i], 0, 0);
+  for (uint32_t i = 0; i < 4; i++)
+    calls[i].w.deadline_ns += 9000 * MS;
+  claim(&claims[0]);
+  (void)next_job();
+  assert_true(claims[0].has_thread);
+  pass(800);
+  claim(&claims[1]);
+  come(&quick, 0, 1);
+  assert_ptr_equal(running, &quick);
+  assert_ptr_equal(next_job(), &calls[1]);
+  assert_ptr_equal(next_job(), &calls[2]);
 }
