@@ -52,8 +52,9 @@ static void ask(struct rn_cluster_client *c, struct rn_worker *w) {
   v->of = c;
   v->serial = d->serial;
   v->asked_ns = rn_cluster_client_now(c);
+  if (v->verdict != RN_VET_FOREIGN) /* the last answer says more to a call that expires now */
+    rn_dialler_note(d, "the server has not said to which cluster it belongs");
   v->verdict = RN_VET_LATER;
-  rn_dialler_note(d, "the server has not said to which cluster it belongs");
   c->rang = true; /* the call has to be sent */
   (void)rn_rpc_client_call(rn_client_rpc(c->cl->io), d->conn, RN_DIRECTOR_LIST_METHOD, "", 0,
                            ANSWER_NS, on_answer, w, &v->call);

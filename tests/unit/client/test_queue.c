@@ -382,6 +382,28 @@ TEST_WITH(a_worker_has_to_be_of_the_cluster_in_its_tags, start, stop) {
   expect_only_the_shop_is_called();
 }
 
+static void on_foreign(void *user, const struct rpcnet_answer *a) {
+  on_answer(NULL, a);
+  ++*(uint32_t *)user;
+  assert_non_null(strstr(w.error, "the cluster \"staging\""));
+}
+
+/* The client dials a foreign server again and again. A call can expire at any step of that. */
+TEST_WITH(each_call_that_expires_names_the_foreign_cluster, start, stop) {
+  enum { CALLS = 1000, GAP_MS = 5 };
+  const struct rpcnet_choice choice = { RPCNET_SIZE(choice), .worker = "w2" };
+  uint32_t ended = 0;
+  w.cluster = "shop";
+  add_worker(2, false);
+  name_cluster(w.workers[2], "staging", NULL);
+  AWAIT(!counts("w2") && strstr(w.error, "staging") != NULL);
+  for (uint32_t i = 1; i <= CALLS; i++)
+    rpcnet_cluster_start_worker(w.f->cl, &choice, "count", "x", 1, i * GAP_MS, on_foreign, &ended);
+  const uint32_t asks = server_requests(w.workers[2]);
+  AWAIT_BY(GAP_MS, ended == CALLS);
+  assert_true(server_requests(w.workers[2]) > asks);
+}
+
 TEST_WITH(a_worker_without_that_tag_has_to_be_of_the_directors_cluster, start, stop) {
   const struct rn_listed_director self = {
     .addr = { .family = 4, .ip = { 127, 0, 0, 1 }, .port = server_port(w.director) },
