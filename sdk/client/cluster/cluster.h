@@ -73,6 +73,7 @@ struct rn_watch {
   bool is_put_off;                 /* the last call met a director that drains */
   uint32_t refusals;               /* calls in a row that ended without BEGIN */
   uint64_t asked_ns;               /* when the last call began; 0: never */
+  uint64_t put_off_ns;             /* when a call last met a director that drains; 0: never */
   uint64_t gone_ns;                /* the last departure before that call; 0: none */
   struct rn_tags gone_tags;
   struct rn_timer grace; /* see GRACE_NS in watch.c */

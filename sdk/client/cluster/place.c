@@ -201,8 +201,10 @@ uint64_t rn_place_gone_ns(struct rn_cluster_client *c, const struct rn_choice *c
   const uint64_t seen_ns = rn_departures_gone_ns(&p->departures, present, choice->method,
                                                  strlen(choice->method), now_ns);
   /* A director that drains gives no news, so a worker that has gone may still drain too. */
-  if (c->watch.is_put_off && (seen_ns != 0 || present->count == 0))
-    return now_ns - 1;
+  const uint64_t put_off_ns = c->watch.put_off_ns;
+  if (put_off_ns > seen_ns && now_ns - put_off_ns < RN_DEPARTURES_KEPT_NS &&
+      (seen_ns != 0 || present->count == 0))
+    return put_off_ns;
   const bool was_told =
       present->count == 0 && now_ns - c->watch.gone_ns < RN_DEPARTURES_KEPT_NS &&
       (rn_tags_match(&c->watch.gone_tags, &p->tags) || c->watch.gone_tags.count + c->listed == 0);

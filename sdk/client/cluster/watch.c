@@ -99,6 +99,8 @@ static void on_item(void *user, struct rn_rpc_client_call *call, const uint8_t *
 static void on_head(void *user, const struct rn_status *status) {
   struct rn_cluster_client *c = user;
   c->watch.is_put_off = status->code == RPCNET_CODE_UNAVAILABLE;
+  if (c->watch.is_put_off)
+    c->watch.put_off_ns = rn_cluster_client_now(c);
 }
 
 static void begin_call(struct rn_cluster_client *c, struct rn_quic_conn *conn) {

@@ -283,7 +283,8 @@ static void play_script(struct rn_call *c) {
 static void watch(struct rn_call *c) {
   *(uint32_t *)rn_call_scratch(c) = server_of(c)->script_begin;
   server_of(c)->watches++;
-  play_script(c);
+  if (server_of(c)->refusal == 0 || admit(c))
+    play_script(c);
 }
 
 static void ignore(struct rn_call *c, const uint8_t *params, size_t len) {

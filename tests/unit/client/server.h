@@ -74,7 +74,7 @@ uint32_t server_waited_ms(const struct server *s); /* the same */
  * turned back if there is none. This adds tickets; there are none at first. */
 void server_tickets(struct server *s, uint32_t count);
 uint32_t server_claims(const struct server *s); /* that are open */
-/* From now on refuses these two with this code, as not run; 0: it does not. */
+/* From now on refuses these two and rpcnet.workers with this code, as not run; 0: it does not. */
 void server_refuse(struct server *s, uint8_t code);
 #define SERVER_HANGS UINT8_MAX /* in place of a code: it never answers them */
 /* While mute, the server loses all datagrams that it sends. */

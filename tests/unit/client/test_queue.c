@@ -232,6 +232,20 @@ TEST_WITH(a_lone_job_waits_for_a_minute_after_the_last_worker_went, start, stop)
   assert_int_equal(w.may_have_run, 0);
 }
 
+TEST_WITH(the_minute_counts_from_the_end_of_the_directors_drain, start, stop) {
+  rpcnet_client_cancel(w.f->cl, queue_job(HOUR_MS));
+  drop_all_workers();
+  server_refuse(w.director, RPCNET_CODE_UNAVAILABLE);
+  server_tell(w.director, "", 0);
+  job('b', HOUR_MS);
+  pass_s(100);
+  server_mute(w.director, true);
+  pass_s(50);
+  assert_int_equal(w.by[RPCNET_ANSWER_NO_WORKER], 0);
+  pass_s(20);
+  assert_int_equal(w.by[RPCNET_ANSWER_NO_WORKER], 1);
+}
+
 TEST_WITH(a_new_client_waits_for_a_worker_that_left_before_it_came, start, stop) {
   static const uint8_t complete[4 + 4 + 8] = { RN_WORKER_LIST_COMPLETE, 0, 0, 0, 200 /* ms ago */ };
   server_forget(w.director);
