@@ -238,13 +238,13 @@ void rn_quic_drain_takes(struct rn_quic_stream *s) {
 bool rn_quic_drain_waits(const struct rn_quic *q) {
   const bool is_early = clock_ns(q) < q->drain_ns + q->cfg.idle_timeout_ns / 2 + RN_QUIC_SILENT_NS;
   bool waits = false;
-  for (struct rn_quic_conn *c = q->conns; c < q->conns + q->conn_fresh && !waits; c++) {
+  for (struct rn_quic_conn *c = q->conns; c < q->conns + q->conn_fresh; c++) {
     if (c->state != CONN_READY || !c->server)
       continue;
     if (c->is_owed || c->heard_ns > q->drain_ns)
-      waits = lacks_response(c);
-    else if (is_early && !c->has_exited && lacks_response(c))
-      waits = !(c->has_exited = mtu_port_is_closed(c));
+      waits = waits || lacks_response(c);
+    else if (is_early && !c->has_exited && lacks_response(c)) /* a report does not last */
+      waits |= !(c->has_exited = mtu_port_is_closed(c));
   }
   return waits;
 }

@@ -30,7 +30,8 @@ def serve(name):
             await asyncio.Event().wait()
         if request == b"slow":
             os.write(1, b"began\\n")
-            await asyncio.sleep(1)
+            while not os.path.exists(sys.argv[1]):
+                await asyncio.sleep(0.01)
         running[name] += 1
         await asyncio.sleep(0.005)
         running[name] -= 1
@@ -182,6 +183,8 @@ async def a_director_without_a_past_awaits_a_worker_that_restarts(fleet):
     Path(fleet.director.directory, "run/members").unlink(missing_ok=True)
     fleet.director.configure(cluster={"seeds": [present.addr]})
     fleet.director.start()
+    if timely(0):  # on a busy machine, the table may take longer than the director holds its first workers back
+        await eventually(lambda: absent.id in fleet.director.members(), "the director learns of the worker")
     client = client_of(fleet)
     job = asyncio.create_task(client.call("own", "", timeout=PATIENCE_S))
     await client.call("quick", "")
@@ -195,11 +198,14 @@ async def a_director_without_a_past_awaits_a_worker_that_restarts(fleet):
 
 @long_case
 async def a_client_that_was_killed_does_not_hold_a_drain(fleet):
-    worker, service = start(fleet)
+    gate = Path(fleet.world.work, "gate")
+    worker, service = start(fleet, str(gate))
     script = f"import rpcnet; rpcnet.Client({worker.addr!r}, server_name='localhost').call('quick', 'slow')"
     client = fleet.program("client", fleet.world.place(), sys.executable, "-B", "-c", script)
     await eventually(lambda: "began" in service.log(), "the job begins")
     client.process.kill()
+    client.process.wait()
+    gate.touch()
     await eventually(lambda: not worker.total("rpc", "calls"), "the job ends")
     check(worker.stop(10) == 0, "the drain has waited for the client")
 
