@@ -266,11 +266,13 @@ static uint64_t least_rtt_ns(void *ctx, const struct rn_entry *e) {
   return rn_quic_conn_least_rtt_ns(rn_call_conn(call_at(e)->rpc));
 }
 
-/* A job may outlast its call, but seldom its connection. */
+/* A job may outlast its connection, whose index may then belong to another client. */
 static uint32_t origin(void *ctx, const struct rn_entry *e) {
   const struct apps *a = ctx;
   const struct rn_quic_conn *conn = rn_quic_conn_at(a->env->quic, e->w.client);
   uint64_t ip[2];
+  if (e->state == RN_ENTRY_PLACED && rn_quic_conn_born_ns(conn) > e->placed_ns)
+    return rn_account_id(0, e->placed_ns);
   if (!e->is_claim && !call_at(e)->is_dispatched && e->ticket == 0)
     return rn_account_id(rn_account_id(a->env->lcore_idx, e->w.client), rn_quic_conn_born_ns(conn));
   memcpy(ip, rn_quic_conn_remote(conn)->ip, sizeof(ip));

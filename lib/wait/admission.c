@@ -74,10 +74,8 @@ static __attribute__((noinline)) void withdraw(struct rn_admission *a, struct rn
     rn_list_remove(&e->node);
     e->method->promised -= e->room;
     const uint64_t held_ns = e->has_thread ? admission_now(a) - e->placed_ns : 0;
-    const bool is_unused = ticket_close(a, e);
-    if (is_unused && held_ns > BACKLOG_NS + rn_least(4 * e->w.rtt_ns, RN_GRANT_NS / 4))
+    if (ticket_close(a, e) && held_ns > BACKLOG_NS + rn_least(4 * e->w.rtt_ns, RN_GRANT_NS / 4))
       *lapsed_ns(a, e) = admission_now(a);
-    e->w.paid_us = is_unused || !e->has_thread ? e->w.paid_us : 0; /* or its call settles that */
     rn_queue_settle(&e->method->queue, &e->w, held_ns, 0);
   }
   a->slots.is_due |= e->state != RN_ENTRY_NEW;
@@ -296,20 +294,15 @@ static bool is_held(struct rn_queue_entry *w) {
          a->p.ops->has_many(a->p.ctx, e, s.open_left);
 }
 
-static struct rn_entry *grant_of(const struct rn_wait_method *m, uint32_t client) {
+/* The client's grant after `skipped` older ones; NULL: it has no more. */
+static struct rn_entry *grant_of(const struct rn_wait_method *m, uint32_t client,
+                                 uint32_t skipped) {
   for (struct rn_list *n = m->granted.next; n != &m->granted; n = n->next) {
     struct rn_entry *claim = RN_LIST_ENTRY(n, struct rn_entry, node);
-    if (claim->w.client == client)
+    if (claim->w.client == client && skipped-- == 0)
       return claim;
   }
   return NULL;
-}
-
-static uint32_t grants_of(const struct rn_wait_method *m, uint32_t client) {
-  uint32_t count = 0;
-  for (struct rn_list *n = m->granted.next; n != &m->granted && count < TICKETS_MOST; n = n->next)
-    count += RN_LIST_ENTRY(n, struct rn_entry, node)->w.client == client;
-  return count;
 }
 
 /* Ends the claim. e takes its slot over, unless it has none, or its thread has left. */
@@ -322,7 +315,6 @@ static void use_grant(struct rn_admission *a, struct rn_entry *e, struct rn_entr
     e->among = claim->among;
     e->has_thread = true;
     claim->has_thread = false;
-    claim->w.paid_us = 0;
     rn_queue_settle(&e->method->queue, &claim->w, admission_now(a) - claim->placed_ns, 0);
   }
   *lapsed_ns(a, e) = 0;
@@ -341,7 +333,7 @@ static enum rn_verdict placed(const struct rn_admission *a, struct rn_entry *e) 
 static __attribute__((noinline)) enum rn_verdict arrive(struct rn_admission *a,
                                                         struct rn_entry *e) {
   struct rn_wait_method *m = e->method;
-  struct rn_entry *claim = e->ticket == 0 ? grant_of(m, e->w.client) : NULL;
+  struct rn_entry *claim = e->ticket == 0 ? grant_of(m, e->w.client, 0) : NULL;
   e->w.origin = claim != NULL ? claim->w.origin : origin_of(a, e);
   if (claim != NULL)
     use_grant(a, e, claim);
@@ -351,9 +343,9 @@ static __attribute__((noinline)) enum rn_verdict arrive(struct rn_admission *a,
   const struct rn_entry *first = rn_wait_method_first(m);
   const bool is_next = first == NULL || !rn_admission_is_due(a) ||
                        (first->is_claim && first->w.client == e->w.client);
-  if (e->has_thread) { /* its claim has paid for it */
+  if (e->has_thread) { /* its claim gets its own payment back */
     (void)placed(a, e);
-    e->w.paid_us = rn_queue_price_us(&m->queue, &e->w);
+    rn_queue_pay(&m->queue, &e->w);
     return RN_PLACED;
   }
   if (!is_held(&e->w) && is_next && admission_take(a, e, RN_TURN_NEW))
@@ -386,20 +378,20 @@ enum rn_verdict rn_admission_call(struct rn_admission *a, struct rn_entry *e) {
 /* The claim has left the queue. */
 static void grant(struct rn_admission *a, struct rn_entry *e, uint32_t room) {
   const uint64_t now_ns = admission_now(a), rtt_ns = a->p.ops->rtt_ns(a->p.ctx, e);
-  const uint32_t earlier = grants_of(e->method, e->w.client);
+  const bool has_earlier = grant_of(e->method, e->w.client, 0) != NULL;
   e->is_for_backlog = backlog_most(a, e) > 0;
   /* A backlog takes the slot sooner than the next call, but a long job would take it for long. */
   const bool has_backlog =
       e->is_for_backlog && overload_of(a, e->method)->usual_ns <= 4 * e->method->job_ns;
   if (e->has_thread &&
-      (e->only_asks || has_backlog || *lapsed_ns(a, e) > e->opened_ns || earlier > 0))
+      (e->only_asks || has_backlog || *lapsed_ns(a, e) > e->opened_ns || has_earlier))
     admission_give(a, e);
   e->state = RN_ENTRY_GRANTED;
   e->placed_ns = now_ns;
   e->room = (uint16_t)(room < GRANT_ROOM_MOST ? room : GRANT_ROOM_MOST);
   e->method->promised += e->room;
   rn_list_push_back(&e->method->granted, &e->node);
-  if (earlier < TICKETS_MOST)
+  if (grant_of(e->method, e->w.client, TICKETS_MOST) == NULL)
     ticket_open(a, e);
   rn_wheel_set(a->p.wheel, &e->timer,
                now_ns + RN_GRANT_NS + 4 * (rtt_ns < RN_GRANT_NS ? rtt_ns : RN_GRANT_NS));

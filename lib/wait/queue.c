@@ -8,10 +8,10 @@
 #define NOTICE_NS UINT64_C(20000000) /* for a caller to hear a refusal, beyond the round trip */
 /* A call is stale after this part of its time, which leaves the rest to its job. */
 #define STALE_PART 8U
-/* Callers that wait for long keep at least this part of the slots beside ever new ones. */
+/* Callers that wait for long keep an equal part of the slots beside ever new ones, or else this. */
 #define KEPT_PART    16U
 #define FIRST_JOB_US 1000000U    /* what a job counts until its client has ended one */
-#define SURPRISE     UINT64_C(4) /* a longer job costs no more, or it locks its caller out */
+#define SURPRISE     UINT64_C(4) /* one longer job costs no more, or it locks its caller out */
 
 enum { IN_TURN, PASSED, HELD, DISPLACED };
 
@@ -88,27 +88,29 @@ static void take_turn(struct rn_queue *q, struct rn_queue_entry *w, bool is_back
   rn_turns_move(&q->turns, w, client->turn, key->turn);
 }
 
-/* Returns what the clock shows then. If a newcomer has paid, that is `drift` more. */
-static uint64_t pay(struct rn_account *a, uint64_t clock, uint32_t job_us, uint32_t drift) {
-  const uint64_t start = rn_most(a->turn, clock);
-  a->turn = start + job_us;
-  return start == clock ? clock + drift : start;
+/* Returns the new clock. A newcomer moves it by `drift`, and a caller may lag by one job. */
+static uint64_t begin_job(struct rn_account *a, uint64_t clock, uint64_t drift) {
+  const uint64_t start = a->turn = rn_most(a->turn, clock - rn_least(clock, a->job_us));
+  return start <= clock ? clock + drift : start;
 }
 
-uint32_t rn_queue_price_us(const struct rn_queue *q, const struct rn_queue_entry *w) {
-  const struct rn_account *key = w->caller_key != 0 ? find(q, key_id(q, w)) : NULL;
-  const struct rn_account *a = key != NULL && key->job_us != 0 ? key : find(q, client_id(q, w));
-  return a != NULL && a->job_us != 0 ? a->job_us : (uint32_t)rn_most(q->job_us, FIRST_JOB_US);
+void rn_queue_pay(struct rn_queue *q, struct rn_queue_entry *w) {
+  struct rn_account *client = open_account(q, client_id(q, w));
+  struct rn_account *key = open_account(q, key_id(q, w));
+  const uint32_t job_us = w->caller_key != 0 && key->job_us != 0 ? key->job_us : client->job_us;
+  w->paid_us = job_us != 0 ? job_us : (uint32_t)rn_most(q->job_us, FIRST_JOB_US);
+  client->turn += w->paid_us;
+  key->turn += w->paid_us;
 }
 
 void rn_queue_serve(struct rn_queue_entry *w) {
   struct rn_queue *q = w->queue;
   struct rn_account *client = open_account(q, client_id(q, w));
-  struct rn_account *key = open_account(q, key_id(q, w));
-  const uint32_t drift = rn_list_empty(&w->same) ? q->job_us / KEPT_PART : 0;
-  w->paid_us = rn_queue_price_us(q, w);
-  q->clock->turn = pay(client, q->clock->turn, w->paid_us, rn_list_empty(&w->keys) ? drift : 0);
-  client->key_turn = pay(key, client->key_turn, w->paid_us, drift);
+  const uint64_t parts = rn_least(rn_most(q->turns.callers, 2), KEPT_PART);
+  const uint64_t drift = rn_list_empty(&w->same) ? q->job_us / parts : 0;
+  q->clock->turn = begin_job(client, q->clock->turn, rn_list_empty(&w->keys) ? drift : 0);
+  client->key_turn = begin_job(open_account(q, key_id(q, w)), client->key_turn, drift);
+  rn_queue_pay(q, w);
   rn_queue_leave(w);
 }
 
@@ -123,7 +125,9 @@ void rn_queue_settle(struct rn_queue *q, struct rn_queue_entry *w, uint64_t held
     const uint64_t mean_us = (*a)->job_us;
     const bool is_usual = held_us < jobs * mean_us && mean_us < jobs * held_us;
     const uint64_t cost_us = is_usual ? ((jobs - 1) * mean_us + held_us) / jobs : held_us;
-    (*a)->turn = rn_most((*a)->turn, w->paid_us) - w->paid_us + rn_least(cost_us, most_us);
+    const uint64_t spared_us = (*a)->spared_us, due_us = rn_least(cost_us, most_us + spared_us);
+    (*a)->turn = rn_most((*a)->turn, w->paid_us) - w->paid_us + due_us;
+    (*a)->spared_us = (uint32_t)(cost_us > most_us ? cost_us : rn_most(spared_us, due_us) - due_us);
     (*a)->job_us = (uint32_t)(jobs != 0 ? cost_us : mean_us);
   }
   q->job_us = jobs != 0 ? (uint32_t)held_us : q->job_us;

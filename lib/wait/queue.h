@@ -88,8 +88,8 @@ struct rn_queue_entry *rn_queue_choose(struct rn_queue *q, const struct rn_overl
 /* w leaves for its slot. Its caller pays in advance what its jobs take, or it would get each
  * slot that comes free before this job ends. The owner also calls rn_clock_served. */
 void rn_queue_serve(struct rn_queue_entry *w);
-/* What that is now. */
-uint32_t rn_queue_price_us(const struct rn_queue *q, const struct rn_queue_entry *w);
+/* The payment alone, for a call that takes the slot of a claim over. */
+void rn_queue_pay(struct rn_queue *q, struct rn_queue_entry *w);
 /* w has held a slot for this long, and its caller pays the difference. jobs 0: no handler had it.
  * Above 1, it costs the average of that many jobs, if it is within that factor of them. */
 void rn_queue_settle(struct rn_queue *q, struct rn_queue_entry *w, uint64_t held_ns, uint32_t jobs);

@@ -143,7 +143,7 @@ void rn_turns_move(struct rn_turns *t, const struct rn_queue_entry *w, uint64_t 
     if (!rn_list_empty(&first->keys))
       sort_key(link, first, key_turn);
   }
-  if (*link != NULL && turn != 0 && turn != (*link)->turn)
+  if (*link != NULL && (*link)->origin == w->origin && turn != 0 && turn != (*link)->turn)
     sort_in(t, *link, turn);
 }
 

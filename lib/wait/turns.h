@@ -73,7 +73,7 @@ static inline struct rn_queue_entry *rn_turns_first(const struct rn_turns *t) {
 void rn_turns_join(struct rn_turns *t, struct rn_queue_entry *w);
 /* w's caller keeps its turn. */
 void rn_turns_leave(struct rn_turns *t, struct rn_queue_entry *w);
-/* Gives w's client and its key these turns, if they have calls in t. 0: that turn stays. */
+/* Gives w's origin and its key these turns, if they have calls in t. 0: that turn stays. */
 void rn_turns_move(struct rn_turns *t, const struct rn_queue_entry *w, uint64_t turn,
                    uint64_t key_turn);
 

@@ -159,7 +159,50 @@ TEST(ever_new_callers_do_not_starve_a_batch) {
     come(client, 2, 0);
     of_batch += run_next(job_ms) == 1;
   }
-  assert_in_range(of_batch, 4, 12);
+  assert_in_range(of_batch, 4, 16);
+}
+
+/* As three shell loops that run rpcnet-call, or curl at a gateway. */
+TEST(callers_that_reconnect_for_each_call_get_equal_shares) {
+  static const uint64_t job_ms[] = { 100, 100 };
+  uint32_t of_batch = 0;
+  char client[2] = { (char)128 };
+  begin(1000);
+  come("aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", 1, 0);
+  for (uint32_t jobs = 0; jobs < 100; jobs++) {
+    for (; q.turns.callers < 4; client[0]++)
+      come(client, 0, 0);
+    of_batch += run_next(job_ms);
+  }
+  assert_in_range(of_batch, 19, 26);
+}
+
+TEST(quick_jobs_between_long_ones_do_not_lower_their_price) {
+  uint64_t job_ms[] = { 0, 1, 3000 }, held_ms[3] = { 0 };
+  begin(1000);
+  for (uint32_t i = 0; i < 20; i++) {
+    come("a", 1, 0);
+    come("bbbbbbbbbb", 2, 0);
+  }
+  while (held_ms[1] < 300000) {
+    const uint32_t key = run_next(job_ms);
+    held_ms[key] += job_ms[key];
+    job_ms[1] = key == 1 ? 60001 - job_ms[1] : job_ms[1];
+  }
+  assert_in_range(held_ms[2], 170000, 300000);
+}
+
+TEST(a_new_client_does_not_pay_for_the_last_job_of_its_index) {
+  static const uint64_t job_ms[] = { 0, 10, 10 };
+  struct rn_queue_entry gone = { .client = 'a', .origin = 7 };
+  begin(1000);
+  rn_queue_join(&q, &gone, false);
+  serve(&gone);
+  come("bbbb", 2, 0);
+  (void)run_next(job_ms);
+  come("a", 1, 0);
+  rn_queue_settle(&q, &gone, 60000 * MS, 1);
+  assert_int_equal(run_next(job_ms), 1);
 }
 
 TEST(a_long_job_is_forgotten_when_the_queue_has_run_empty) {

@@ -224,6 +224,21 @@ TEST_WITH(claims_neither_pass_a_call_twice_nor_keep_its_slot, setup_queues, NULL
   assert_true(claims[2].state == RN_ENTRY_GRANTED && !claims[2].has_thread);
 }
 
+TEST_WITH(a_call_gets_back_what_its_claim_has_paid, setup_queues, NULL) {
+  static struct rn_entry calls[2], sent, first;
+  come(&calls[0], 0, 0);
+  claim(&first);
+  (void)next_job();
+  struct rn_queue *q = &both[0].wait.queue;
+  struct rn_account *a =
+      rn_account_find(q->all->accounts, rn_account_id(q->name, first.w.origin), 0);
+  a->job_us = 1000; /* a quick job of that director has ended meanwhile */
+  come(&calls[1], 0, 0);
+  come(&sent, 0, 1);
+  assert_ptr_equal(next_job(), &calls[1]);
+  assert_in_range(a->turn, 1, q->clock->turn + 100000);
+}
+
 TEST_WITH(a_claim_pays_for_the_time_of_its_reservation, setup_queues, NULL) {
   static struct rn_entry calls[4], quick, claims[2];
   for (uint32_t i = 0; i < 4; i++)
