@@ -19,6 +19,7 @@ from rpcnet.logs import log
 
 _WATCHED = {signal.SIGCHLD, signal.SIGINT, signal.SIGTERM}
 RESTART_PAUSE_S = 1.0  # between two starts in one place, so that a crash at the start does not spin
+TERMINATED = os.EX_TEMPFAIL  # the status of a child that has finished its calls after a SIGTERM of its own
 
 Child = Callable[[int, int, Callable[[], object]], int]
 """Gets its index, a descriptor that is readable when it has to end, and a function to call once it serves. Returns its exit status."""
@@ -102,7 +103,10 @@ class Supervisor:
                 continue
             (began, index), code = self._started.pop(pid), os.waitstatus_to_exitcode(status)
             if self._stopping:
-                self._status |= code != 0
+                self._status |= code not in (0, TERMINATED)
+            elif code == TERMINATED:
+                log.warning("process %d has got SIGTERM: a new process takes its place", pid)
+                self._due.append((began + RESTART_PAUSE_S, index))
             elif code != 0:
                 log.error("process %d %s: a new process takes its place", pid, f"was killed by signal {-code}" if code < 0 else f"ended with status {code}")
                 self._due.append((began + RESTART_PAUSE_S, index))

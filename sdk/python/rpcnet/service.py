@@ -23,7 +23,7 @@ from rpcnet.handlers import Handler, Served, is_generator
 from rpcnet.logs import log
 from rpcnet.places import MOST, Concurrency, Places, places_of
 from rpcnet.pool import Pool
-from rpcnet.processes import Supervisor, end_with
+from rpcnet.processes import TERMINATED, Supervisor, end_with
 from rpcnet.typed import TypedServer
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -214,6 +214,7 @@ class Service:
         self._attachment: _Attachment | None = None
         self._health: _Health | None = None
         self._stopped = asyncio.Event()
+        self._was_signalled = False
         for server in servers:
             self.add(server)
 
@@ -435,6 +436,7 @@ class Service:
         loop, stopped = asyncio.get_running_loop(), self._stopped
 
         def on_signal() -> None:
+            self._was_signalled = True
             if self._attachment is not None:
                 self._attachment.app.drain()  # at once, so that no job begins before the loop has come to `close`
             loop.call_soon_threadsafe(stopped.set)
@@ -464,7 +466,8 @@ class Service:
         loop.add_reader(leash, on_leash)
         with contextlib.suppress(BrokenPipeError):
             ready()
-        return 0 if await self._serve((signal.SIGTERM,)) else 1
+        drained = await self._serve((signal.SIGTERM,))
+        return 1 if not drained else TERMINATED if self._was_signalled else 0
 
     def _process(self, index: int = 0, leash: int | None = None, ready: Callable[[], object] | None = None) -> int:
         self.process_index = index

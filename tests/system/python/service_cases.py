@@ -174,6 +174,24 @@ def handler_is_killed(scene):
 
 
 @case
+def recycling(scene):
+    """a process that sends itself SIGTERM finishes its call, and is replaced"""
+    with script(scene, "recycled", """
+            service = rpcnet.Service()
+
+            @service.method
+            def last(_):
+                os.kill(os.getpid(), signal.SIGTERM)
+                return str(os.getpid())
+
+            service.run(2)""") as program:
+        seen = set()
+        until(lambda: seen.add(once_served(scene.client, "last")) or len(seen) > 2, PATIENCE_S, "a third process serves")
+        os.killpg(program.process.pid, signal.SIGTERM)
+        check(program.wait() == 0 and "has got SIGTERM" in program.log(), program.log())
+
+
+@case
 def draining(scene):
     """a signal lets the calls of several processes finish; calls that take too long give status 1"""
     for name, processes, drain, number, status in ("two", 2, 100, signal.SIGINT, 0), ("late", 1, 0.05, signal.SIGTERM, 1):
