@@ -25,7 +25,7 @@ struct rn_account *rn_account_open(struct rn_accounts *all, uint32_t id, uint64_
   struct rn_account *a = place_of(all, id);
   if (a->id != id || a->used_ns < began_ns) {
     a->job_us = a->id == id ? a->job_us : 0;
-    a->turn = a->key_turn = a->spared_us = 0;
+    a->turn = a->key_turn = a->debt_us = 0;
     a->id = id;
   }
   a->used_ns = rn_most(now_ns, began_ns); /* another lcore's time may be ahead */

@@ -27,10 +27,10 @@ struct rn_clock {
 /* A client of one queue, or a key of that client. */
 struct rn_account {
   _Atomic uint32_t id;
-  _Atomic uint32_t job_us;    /* what its jobs take; 0: not known */
-  _Atomic uint32_t spared_us; /* its last unusually long job, less the usual ones since */
-  _Atomic uint64_t turn;      /* of its next call */
-  _Atomic uint64_t key_turn;  /* a client: the clock of its keys */
+  _Atomic uint32_t job_us;   /* what its jobs take; 0: not known */
+  _Atomic uint32_t debt_us;  /* time in slots that its turn does not count yet */
+  _Atomic uint64_t turn;     /* of its next call */
+  _Atomic uint64_t key_turn; /* a client: the clock of its keys */
   _Atomic uint64_t used_ns;
 };
 

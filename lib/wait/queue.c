@@ -11,7 +11,7 @@
 /* Callers that wait for long keep an equal part of the slots beside ever new ones, or else this. */
 #define KEPT_PART    16U
 #define FIRST_JOB_US 1000000U    /* what a job counts until its client has ended one */
-#define SURPRISE     UINT64_C(4) /* one longer job costs no more, or it locks its caller out */
+#define SURPRISE     UINT64_C(4) /* a caller pays at once for a job this many times its last */
 
 enum { IN_TURN, PASSED, HELD, DISPLACED };
 
@@ -89,8 +89,8 @@ static void take_turn(struct rn_queue *q, struct rn_queue_entry *w, bool is_back
 }
 
 /* Returns the new clock. A newcomer moves it by `drift`, and a caller may lag by one job. */
-static uint64_t begin_job(struct rn_account *a, uint64_t clock, uint64_t drift) {
-  const uint64_t start = a->turn = rn_most(a->turn, clock - rn_least(clock, a->job_us));
+static uint64_t begin_job(struct rn_account *a, uint64_t clock, uint64_t job_us, uint64_t drift) {
+  const uint64_t start = a->turn = rn_most(a->turn, clock - rn_least(clock, job_us));
   return start <= clock ? clock + drift : start;
 }
 
@@ -108,8 +108,9 @@ void rn_queue_serve(struct rn_queue_entry *w) {
   struct rn_account *client = open_account(q, client_id(q, w));
   const uint64_t parts = rn_least(rn_most(q->turns.callers, 2), KEPT_PART);
   const uint64_t drift = rn_list_empty(&w->same) ? q->job_us / parts : 0;
-  q->clock->turn = begin_job(client, q->clock->turn, rn_list_empty(&w->keys) ? drift : 0);
-  client->key_turn = begin_job(open_account(q, key_id(q, w)), client->key_turn, drift);
+  q->clock->turn =
+      begin_job(client, q->clock->turn, q->job_us, rn_list_empty(&w->keys) ? drift : 0);
+  client->key_turn = begin_job(open_account(q, key_id(q, w)), client->key_turn, q->job_us, drift);
   rn_queue_pay(q, w);
   rn_queue_leave(w);
 }
@@ -122,13 +123,14 @@ void rn_queue_settle(struct rn_queue *q, struct rn_queue_entry *w, uint64_t held
   for (struct rn_account **a = both; a < both + 2; a++) {
     if (*a == NULL)
       continue;
-    const uint64_t mean_us = (*a)->job_us;
+    const uint64_t mean_us = (*a)->job_us, owed_us = held_us + (*a)->debt_us;
     const bool is_usual = held_us < jobs * mean_us && mean_us < jobs * held_us;
-    const uint64_t cost_us = is_usual ? ((jobs - 1) * mean_us + held_us) / jobs : held_us;
-    const uint64_t spared_us = (*a)->spared_us, due_us = rn_least(cost_us, most_us + spared_us);
+    const uint64_t job_us = is_usual ? ((jobs - 1) * mean_us + held_us) / jobs : held_us;
+    const uint64_t repaid_us = is_usual ? 0 : rn_least(held_us, (*a)->debt_us);
+    const uint64_t due_us = rn_least(owed_us, rn_least(job_us, most_us) + repaid_us);
     (*a)->turn = rn_most((*a)->turn, w->paid_us) - w->paid_us + due_us;
-    (*a)->spared_us = (uint32_t)(cost_us > most_us ? cost_us : rn_most(spared_us, due_us) - due_us);
-    (*a)->job_us = (uint32_t)(jobs != 0 ? cost_us : mean_us);
+    (*a)->debt_us = (uint32_t)(owed_us - due_us);
+    (*a)->job_us = (uint32_t)(jobs != 0 ? job_us : mean_us);
   }
   q->job_us = jobs != 0 ? (uint32_t)held_us : q->job_us;
   w->paid_us = 0;
@@ -271,11 +273,11 @@ static void pass_over(struct rn_queue *q, struct rn_queue_entry *w) {
   rn_list_push_front(after, &w->turn_node);
 }
 
-/* A caller with at most a third of the average backlog keeps its turn for half of its time.
+/* A caller with at most a quarter of the average backlog keeps its turn for half of its time.
  * Otherwise a flood of newer calls would always pass it. */
 static bool steps_aside(const struct rn_queue *q, const struct rn_overload *o,
                         const struct rn_queue_entry *w) {
-  const bool is_below_share = 3 * (uint64_t)w->count * q->turns.callers <= q->turns.count;
+  const bool is_below_share = 4 * (uint64_t)w->count * q->turns.callers <= q->turns.count;
   return rn_overload_is_stale(o, w, is_below_share ? 2 : STALE_PART, queue_now(q));
 }
 

@@ -90,8 +90,9 @@ struct rn_queue_entry *rn_queue_choose(struct rn_queue *q, const struct rn_overl
 void rn_queue_serve(struct rn_queue_entry *w);
 /* The payment alone, for a call that takes the slot of a claim over. */
 void rn_queue_pay(struct rn_queue *q, struct rn_queue_entry *w);
-/* w has held a slot for this long, and its caller pays the difference. jobs 0: no handler had it.
- * Above 1, it costs the average of that many jobs, if it is within that factor of them. */
+/* w has held a slot for this long, and its caller pays the difference. A large one becomes a debt,
+ * and later jobs count twice until that is paid. jobs 0: no handler had it. Above 1, it costs the
+ * average of that many jobs if it is within that factor of them, but no more than is owed. */
 void rn_queue_settle(struct rn_queue *q, struct rn_queue_entry *w, uint64_t held_ns, uint32_t jobs);
 
 /* Whether a call waits that is not held. */

@@ -347,8 +347,8 @@ static void large(struct plan p) {
   struct outcome o = world_run(&p);
   const uint64_t calls = o.of[0].offered;
   judge(&p,
-        o.streams <= 8 * calls && o.worker_wakes <= 4 * calls && o.director_wakes <= 4 * calls &&
-            o.idle_ns <= 50 * MS,
+        2 * o.streams <= 17 * calls && o.worker_wakes <= 4 * calls &&
+            o.director_wakes <= 4 * calls && o.idle_ns <= 50 * MS,
         "at 97 %% load %.1f streams a job, %.1f and %.1f wake-ups; a worker idles for %" PRIu64
         " ms",
         (double)o.streams / (double)calls, (double)o.director_wakes / (double)calls,

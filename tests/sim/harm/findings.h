@@ -78,4 +78,7 @@ static const struct finding {
   { "an_upload_starves_other_handshakes",
     "seed=8 workers=3 processes=3 0.calls=6 0.at_ms=40000 0.path=2 0.patience_ms=300000 "
     "0.bytes=160000 0.link_bytes_s=8000 0.pause_ms=1000" },
+  { "quick_jobs_after_long_ones_cost_their_own_time",
+    "0.calls=6 0.job_ms=500 1.calls=25 1.at_ms=20000 1.job_ms=200 1.patience_ms=8000 3.calls=80 "
+    "3.gap_ms=600 3.method=1 3.job_ms=500" },
 };

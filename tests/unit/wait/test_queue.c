@@ -177,6 +177,31 @@ TEST(callers_that_reconnect_for_each_call_get_equal_shares) {
   assert_in_range(of_batch, 19, 26);
 }
 
+/* It makes one call at a time, as each of the others does. */
+TEST(a_caller_that_keeps_its_connection_waits_no_longer_than_those_that_reconnect) {
+  static const uint64_t job_ms[] = { 300, 300 };
+  static const uint32_t others[] = { 3, 6, 16, 40 };
+  for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+    uint32_t ahead = 0;
+    begin(1000);
+    bool waits = false;
+    for (uint32_t client = 1000; made < 400;) {
+      for (; q.count < others[i] + waits; made++) {
+        waiters[made] =
+            (struct rn_queue_entry){ .since_ns = rn_wheel_now(&wheel), .client = client++ };
+        rn_queue_join(&q, &waiters[made], false);
+      }
+      if (!waits && made > 2 * others[i]) {
+        come("a", 1, 0);
+        waits = true;
+      }
+      waits &= run_next(job_ms) == 0;
+      ahead = waits ? ahead + 1 : 0;
+      assert_in_range(ahead, 0, others[i] + 2);
+    }
+  }
+}
+
 TEST(quick_jobs_between_long_ones_do_not_lower_their_price) {
   uint64_t job_ms[] = { 0, 1, 3000 }, held_ms[3] = { 0 };
   begin(1000);
@@ -416,7 +441,7 @@ TEST(a_caller_below_its_share_keeps_its_turn_for_half_of_its_time) {
   begin_overloaded();
   come("a", 0, 1000 * MS);
   come("b", 0, 700 * MS);
-  come("ccccccc", 0, 0);
+  come("cccccccccc", 0, 0);
   pass(400 * MS);
   are_served_as("02");
 }
