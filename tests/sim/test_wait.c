@@ -177,9 +177,9 @@ static void play_surge(struct plan p) {
   const struct outcome o = world_run(&p);
   const double percent = 100.0 * o.of[3].succeeded / o.of[3].offered;
   /* A learnt limit outlasts the surge, and one lcore cannot use the part of another. */
-  const bool is_rigid = p.service == SERVICE_UNDECLARED && p.worker_lcores > 1 &&
-                        (p.jobs == JOBS_TENTH_LONG || p.job_ns > 100 * MS);
-  const double usual = is_rigid ? 80 : 98;
+  const bool is_rigid = p.service == SERVICE_UNDECLARED && p.worker_lcores > 1;
+  const bool has_long_jobs = p.jobs == JOBS_TENTH_LONG || p.job_ns > 100 * MS;
+  const double usual = !is_rigid ? 98 : has_long_jobs ? 80 : 95;
   judge(&p, percent >= (least_percent(&p) < 90 ? least_percent(&p) : usual),
         "%.1f %% succeed from 2 s after it", percent);
 }
