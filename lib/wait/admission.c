@@ -185,7 +185,7 @@ void rn_admission_given_up(struct rn_admission *a, const struct rn_entry *e) {
 /* Until then the method's calls end as often as its job time promises. Later, a long job is in the
  * way, and the backlog is better off elsewhere. */
 static uint64_t moves_until_ns(const struct rn_wait_method *m) {
-  return m->freed_ns + BACKLOG_NS + 2 * m->job_ns;
+  return rn_most(m->freed_ns, m->placed_ns) + BACKLOG_NS + 2 * m->job_ns;
 }
 
 /* How many calls of e's dispatcher may wait here: what the method finishes in two round trips. */
@@ -326,7 +326,7 @@ static enum rn_verdict placed(const struct rn_admission *a, struct rn_entry *e) 
   if (e->state == RN_ENTRY_NEW) /* it has not waited */
     e->w.paid_us = 0;
   e->state = RN_ENTRY_PLACED;
-  e->placed_ns = admission_now(a);
+  e->placed_ns = e->method->placed_ns = admission_now(a);
   return RN_PLACED;
 }
 

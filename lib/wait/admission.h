@@ -60,8 +60,8 @@ struct rn_wait_method {
   struct rn_batch batch;       /* kept only while it has several threads */
   struct rn_pace pace;         /* the same; one for all of them */
   struct rn_queue queue;
-  uint64_t turn;     /* of its next entry, when that was last chosen */
-  uint64_t freed_ns; /* when its last call was answered */
+  uint64_t turn;                /* of its next entry, when that was last chosen */
+  uint64_t freed_ns, placed_ns; /* when a call was last answered, and last got a slot */
   struct rn_admission *admission;
   struct rn_list waiting_claims, granted;
   struct rn_list hungry;     /* in rn_admission.hungry while entries wait */

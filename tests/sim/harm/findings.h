@@ -81,4 +81,7 @@ static const struct finding {
   { "quick_jobs_after_long_ones_cost_their_own_time",
     "0.calls=6 0.job_ms=500 1.calls=25 1.at_ms=20000 1.job_ms=200 1.patience_ms=8000 3.calls=80 "
     "3.gap_ms=600 3.method=1 3.job_ms=500" },
+  { "an_idle_worker_keeps_a_burst_of_quick_jobs",
+    "directors=2 workers=2 0.calls=300 0.path=2 0.streams=1 0.patience_ms=100000 "
+    "0.link_bytes_s=8000" },
 };
