@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#include "util/minmax.h"
-
 /* An answer, with the entries of its method and its worker. */
 struct answer {
   struct rn_bal *b;
@@ -133,7 +131,7 @@ static void has_run(const struct answer *a, const struct rn_bal_ticket *t, bool 
   if (!error)
     r->silences.row = 0;
   if (!a->silent && !a->goes_on)
-    rn_track_row(&r->track, a->m->answers, error, a->now_ns - rn_least(t->begin_ns, a->now_ns));
+    rn_track_row(&r->track, a->m->answers, error, t->begin_ns, a->now_ns);
   if (t->has_begun && error && r->track.answers.results > 0) {
     r->track.answers.results--;
     a->m->answers.results--;

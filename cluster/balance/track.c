@@ -52,11 +52,15 @@ void rn_track_picked(struct rn_track *t, struct rn_answers all, uint64_t at_ns) 
   t->picked_ns = at_ns > t->picked_ns ? at_ns : t->picked_ns;
 }
 
-void rn_track_row(struct rn_track *t, struct rn_answers all, bool error, uint64_t took_ns) {
-  if (t->errors_in_row == 0)
+void rn_track_row(struct rn_track *t, struct rn_answers all, bool error, uint64_t begin_ns,
+                  uint64_t end_ns) {
+  if (t->errors_in_row == 0) {
     t->row_results = all.results;
-  t->errors_in_row = error ? (uint8_t)(t->errors_in_row + (t->errors_in_row < UINT8_MAX)) : 0;
-  t->error_ns = error ? took_ns + 1 : t->error_ns;
+    t->row_ns = begin_ns;
+  }
+  if (error || begin_ns >= t->row_ns)
+    t->errors_in_row = error ? (uint8_t)rn_least(t->errors_in_row + 1U, UINT8_MAX) : 0;
+  t->error_ns = error ? end_ns - rn_least(begin_ns, end_ns) + 1 : t->error_ns;
 }
 
 enum rn_errors_verdict rn_track_judge(struct rn_track *t, struct rn_answers all, bool error) {
@@ -68,8 +72,7 @@ enum rn_errors_verdict rn_track_judge(struct rn_track *t, struct rn_answers all,
 
 void rn_track_probe_runs(struct rn_track *t, uint64_t now_ns) {
   t->probe_may_last = true;
-  t->outlier.until_ns =
-      now_ns + (2 * t->error_ns > PROBE_LEAST_NS ? 2 * t->error_ns : PROBE_LEAST_NS);
+  t->outlier.until_ns = now_ns + rn_most(2 * t->error_ns, PROBE_LEAST_NS);
 }
 
 bool rn_track_probe(struct rn_track *t, uint64_t now_ns) {

@@ -11,8 +11,8 @@ struct rn_track {
   /* Since the comparison began: the peer's own counts, and what `all` was then. */
   struct rn_answers answers, all_then;
   uint64_t picked_ns, picked_results; /* when it last got a call, and `all.results` then */
-  uint64_t error_ns;    /* how long its last error took; 0: it had none, or gave no response */
-  uint64_t row_results; /* `all.results` at the first of its errors in a row */
+  uint64_t error_ns; /* how long its last error took; 0: it had none, or gave no response */
+  uint64_t row_ns, row_results; /* the first error in a row: its call's begin, and `all.results` */
   struct rn_outlier outlier;
   double by_chance; /* PROBING: how likely the last errors in a row are for a peer that is well */
   uint8_t errors_in_row; /* saturates */
@@ -32,8 +32,9 @@ void rn_track_renew(struct rn_track *t, struct rn_answers all);
 bool rn_track_count(struct rn_track *t, struct rn_answers *all, struct rn_answers more);
 /* The peer has got a call at that time. */
 void rn_track_picked(struct rn_track *t, struct rn_answers all, uint64_t at_ns);
-/* A response has come after took_ns. It continues or ends the errors in a row. */
-void rn_track_row(struct rn_track *t, struct rn_answers all, bool error, uint64_t took_ns);
+/* A response continues or ends the errors in a row, unless it is the result of an earlier job. */
+void rn_track_row(struct rn_track *t, struct rn_answers all, bool error, uint64_t begin_ns,
+                  uint64_t end_ns);
 
 /* After an answer of a peer that is not ejected. Sets t->suspect. */
 enum rn_errors_verdict rn_track_judge(struct rn_track *t, struct rn_answers all, bool error);

@@ -139,7 +139,7 @@ static void count(struct apps *a, struct app_method *m, const struct rn_outcome 
   t->last_idx = o->begin_ns > track->picked_ns ? o->scope : t->last_idx;
   rn_track_picked(track, t->all, o->begin_ns);
   (void)rn_outlier_due(&track->outlier, o->end_ns);
-  rn_track_row(track, t->all, failed, o->end_ns - o->begin_ns);
+  rn_track_row(track, t->all, failed, o->begin_ns, o->end_ns);
   (void)rn_track_count(track, &t->all, (struct rn_answers){ !failed, failed });
   carry_out(t, track, change_of(t, track, &cfg, o), o->end_ns);
   if (failed || m->wait.barred.count != 0)

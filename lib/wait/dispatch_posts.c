@@ -85,23 +85,20 @@ static void post_free(struct rn_post *post) {
   rn_slab_give(q->d->posts, post);
 }
 
-void posts_drop(struct rn_dispatch_queue *q, uint64_t before_ns) {
+static void free_posts(struct rn_dispatch_queue *q, uint64_t before_ns, bool keeps_cells) {
   for (struct rn_list *n = q->posts.next; n != &q->posts;) {
     struct rn_post *post = RN_LIST_ENTRY(n, struct rn_post, node);
     n = n->next;
-    if (post->seen_ns < before_ns)
+    if (post->seen_ns < before_ns && !(keeps_cells && post->has_cell))
       post_free(post);
   }
 }
 
-void posts_linger(struct rn_dispatch_queue *q) {
-  for (struct rn_list *n = q->posts.next; n != &q->posts;) {
-    struct rn_post *post = RN_LIST_ENTRY(n, struct rn_post, node);
-    n = n->next;
-    if (!post->has_cell)
-      post_free(post);
-  }
+void posts_drop(struct rn_dispatch_queue *q, uint64_t before_ns) {
+  free_posts(q, before_ns, false);
 }
+
+void posts_linger(struct rn_dispatch_queue *q) { free_posts(q, UINT64_MAX, true); }
 
 void posts_refused(struct rn_dispatch_queue *q, const struct rn_dispatch_job *job) {
   struct rn_post *post = post_of(q, job->refused_by);

@@ -84,4 +84,7 @@ static const struct finding {
   { "an_idle_worker_keeps_a_burst_of_quick_jobs",
     "directors=2 workers=2 0.calls=300 0.path=2 0.streams=1 0.patience_ms=100000 "
     "0.link_bytes_s=8000" },
+  { "results_of_earlier_jobs_end_no_pause",
+    "seed=2 workers=2 processes=2 slots=8 trouble=2 trouble_ms=15000 0.calls=300 0.job_ms=10000 "
+    "0.jobs=1 0.patience_ms=300000" },
 };

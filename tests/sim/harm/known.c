@@ -47,7 +47,6 @@ static bool precedes_comparison(const struct workload *w, const struct harm_call
   const uint32_t way_ms = u->path == PATH_CLUSTER ? IN_FLIGHT * 1000 / u->link_bytes_s : 0;
   const uint32_t at_ms = MAX(fates[call].begun_ms, w->trouble_at_ms + way_ms) - way_ms;
   uint32_t from_ms = w->trouble_at_ms, results = 0, struck = 0, bad = 0;
-  bool seems_well = false;
   if (w->trouble == HARM_HANGS)
     return false;
   for (uint32_t i = 0; i < calls->count; i++) {
@@ -57,10 +56,6 @@ static bool precedes_comparison(const struct workload *w, const struct harm_call
     bad += calls->of[i].is_bad && fates[i].begun_ms <= at_ms;
     struck += fates[i].was_struck && fates[i].begun_ms < at_ms &&
               is_same_method(w, user, calls->of[i].user);
-    /* A result of an earlier job ends a pause, as a good input among bad ones does. */
-    seems_well |= fates[i].succeeded &&
-                  workload_is_broken(w, fates[i].process, fates[i].freed_ms) &&
-                  fates[i].freed_ms <= at_ms && fates[i].freed_ms + PAUSE_MS > at_ms;
   }
   for (uint32_t i = 0; i < calls->count; i++)
     results += fates[i].succeeded && fates[i].freed_ms >= from_ms && fates[i].ended_ms < at_ms &&
@@ -69,7 +64,7 @@ static bool precedes_comparison(const struct workload *w, const struct harm_call
     return true;
   /* Otherwise a suspect pauses between its calls. */
   return results < YARDSTICK_LEARNS + bad &&
-         (bad > 0 || seems_well ||
+         (bad > 0 ||
           struck < 2 * YARDSTICK_LEARNS + w->slots + (at_ms - w->trouble_at_ms) / PAUSE_MS);
 }
 
