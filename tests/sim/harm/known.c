@@ -43,8 +43,13 @@ static bool precedes_comparison(const struct workload *w, const struct harm_call
                                 const struct harm_fate *fates, uint32_t call) {
   const uint32_t user = calls->of[call].user;
   const struct harm_user *u = &w->users[user];
-  /* A cluster client chooses the worker before the call crosses its link. */
-  const uint32_t way_ms = u->path == PATH_CLUSTER ? IN_FLIGHT * 1000 / u->link_bytes_s : 0;
+  /* A cluster client chooses the worker before the call crosses its link. A director chooses at
+   * the first bytes, and only a large request can still be turned back after that. */
+  const bool is_bound = u->path != PATH_DIRECT && u->streams == 0 && u->bytes <= FIRST_WINDOW &&
+                        calls->of[call].ready_ms > calls->of[call].at_ms + SLOW_MS;
+  const uint32_t way_ms = is_bound                  ? fates[call].begun_ms - calls->of[call].at_ms
+                          : u->path == PATH_CLUSTER ? IN_FLIGHT * 1000 / u->link_bytes_s
+                                                    : 0;
   const uint32_t at_ms = MAX(fates[call].begun_ms, w->trouble_at_ms + way_ms) - way_ms;
   uint32_t from_ms = w->trouble_at_ms, results = 0, struck = 0, bad = 0;
   if (w->trouble == HARM_HANGS)
