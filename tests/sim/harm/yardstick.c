@@ -184,10 +184,10 @@ uint32_t yardstick_losses(const struct workload *w, struct harm_calls *calls) {
     q.failures = round == ROUNDS - 1 ? YARDSTICK_LEARNS : 0;
     for (uint32_t i = 0; i < calls->count; i++) {
       const struct harm_call *c = &calls->of[i];
-      const uint32_t rank = (c->user + round) % HARM_USERS;
+      const uint32_t rank = (c->user + round) % HARM_USERS, link = round % ROUNDS;
       /* Long jobs must not leave room for others only because their link is slow. */
       const uint32_t ready_ms =
-          c->ready_ms - (round == 2 || round == 3 ? (c->ready_ms - c->at_ms) / (round - 1) : 0);
+          c->ready_ms - (link == 2 || link == 3 ? (c->ready_ms - c->at_ms) / (link - 1) : 0);
       q.jobs[i] = (struct job){ .call = i,
                                 .process = HARM_NEVER,
                                 .ready_ms = ready_ms,

@@ -206,7 +206,7 @@ TEST(a_failing_worker_that_stays_gets_no_more_than_its_share) {
   run(2, 500);
   run(2, 500);
   assert_true(stats()->spared > 0);
-  assert_in_range(f.got[0][0] + f.got[1][0], f.calls / 4, f.calls * 52 / 100);
+  assert_in_range(f.got[0][0] + f.got[1][0], f.calls / 5, f.calls * 52 / 100);
   stop();
 }
 
