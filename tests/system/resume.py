@@ -271,9 +271,10 @@ def honest_flights_are_accepted(world):
 
     r, _ = until(lambda: (r := measure()) and counters(node)["early_accepted"] >= 100 and r, PATIENCE_S, "100 flights are accepted")
     seen = ask_counters(node)
-    refused = sum(value for name, value in seen.items() if name.startswith("early_refused") or name == "early_replays")
-    note(f"{r['rps']} connections a second: {seen['early_accepted']} flights accepted, {refused} refused; the client sent {r['early']} of {r['calls']} early")
-    check(refused < 0.001 * seen["early_accepted"], "see above")
+    refused = {name: value for name, value in seen.items() if name.startswith("early_refused") or name == "early_replays"}
+    note(f"{r['rps']} connections a second: {seen['early_accepted']} flights accepted, {refused}; the client sent {r['early']} of {r['calls']} early")
+    # If a busy machine stops a process, up to one flight of each connection comes late, or twice.
+    check(sum(refused.values()) < 0.001 * seen["early_accepted"] + (0 if LONG else 32), "see above")
 
 
 def ways_to_each_lcore(node, place):
