@@ -177,17 +177,19 @@ def handler_is_killed(scene):
 def recycling(scene):
     """a process that sends itself SIGTERM finishes its call, and is replaced"""
     with script(scene, "recycled", """
-            service = rpcnet.Service()
+            service, calls = rpcnet.Service(), []
 
-            @service.method
-            def last(_):
-                os.kill(os.getpid(), signal.SIGTERM)
+            @service.method(concurrency=1)
+            def last(request):
+                calls.append(request)
+                if len(calls) == 1:
+                    os.kill(os.getpid(), signal.SIGTERM)
                 return str(os.getpid())
 
             service.run(2)""") as program:
         seen = set()
         until(lambda: seen.add(once_served(scene.client, "last")) or len(seen) > 2, PATIENCE_S, "a third process serves")
-        os.killpg(program.process.pid, signal.SIGTERM)
+        program.process.terminate()
         check(program.wait() == 0 and "has got SIGTERM" in program.log(), program.log())
 
 
