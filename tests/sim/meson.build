@@ -84,7 +84,7 @@ test('sim_wait_after_overload', sim_wait, args: ['--scenario', 'spared', '--seed
 # The same code, while lcores lose their core at any atomic access. The sanitizers cannot follow coroutines.
 if get_option('b_sanitize') == 'none'
   sim_interleaved = executable('test_interleaved', 'test_interleaved.c', 'seeds.c', wait_files, include_directories: inc,
-    c_args: ['-include', meson.current_source_dir() / 'preempt.h'], dependencies: [util_dep, dep_m])
+    c_args: ['-Wno-sign-conversion', '-include', meson.current_source_dir() / 'preempt.h'], dependencies: [util_dep, dep_m])
   test('sim_interleaved', sim_interleaved, suite: ['sim', 'whole'], timeout: 300)
   test('sim_interleaved_all', sim_interleaved, args: ['--seeds', '20000'], suite: 'long', timeout: 3600)
 endif
