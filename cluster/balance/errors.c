@@ -44,7 +44,7 @@ enum rn_errors_verdict rn_errors_judge(struct rn_answers own, struct rn_answers 
     return RN_ERRORS_ALIKE;
   if (ours > WORSE * theirs || own.errors < SUSPECT_ERRORS)
     return RN_ERRORS_UNDECIDED;
-  if (rn_answers_count(others) == 0) /* errors are often much quicker than results */
+  if (others.results == 0 && others.errors < SUSPECT_ERRORS) /* errors are often much quicker */
     return RN_ERRORS_SUSPECT;
   const double odds = odds_of(own, others);
   if (own.errors >= OUTLIER_ERRORS && odds >= OUTLIER_ODDS * (double)tests)

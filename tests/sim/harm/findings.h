@@ -87,4 +87,10 @@ static const struct finding {
   { "results_of_earlier_jobs_end_no_pause",
     "seed=2 workers=2 processes=2 slots=8 trouble=2 trouble_ms=15000 0.calls=300 0.job_ms=10000 "
     "0.jobs=1 0.patience_ms=300000" },
+  { "one_error_of_a_busy_peer_excuses_no_broken_worker",
+    "seed=6 directors=2 workers=2 trouble=1 trouble_at_ms=3000 0.calls=150 0.at_ms=1000 "
+    "0.gap_ms=80 "
+    "0.streams=1 0.job_ms=20 0.jobs=1 0.quit_percent=30 0.quit_varies=1 0.link_bytes_s=1000000 "
+    "0.pause_ms=3000 2.calls=1 2.at_ms=1000 2.job_ms=500 3.calls=25 3.gap_ms=80 3.job_ms=5 "
+    "3.bytes=160000" },
 };
