@@ -287,7 +287,7 @@ def context(s):
     check(s.call(s.apps, "Liar.context") == (1, "", "rpcnet-call: nothing\n"), "a script gets more than the text")
     check(s.call(s.apps, "-vs", "echo_stream", "x") == (0, "x\n", "code: OK\n"), "a stream")
     s.refuses(s.apps, ["-vs", "nothing", "x"], "Unknown method: nothing [UNIMPLEMENTED]")
-    s.refuses(s.apps, ["-s", "nothing", "x"], "Error processing request (a stream does not say why")
+    s.refuses(s.apps, ["-s", "nothing", "x"], "Error processing request: Unknown method: nothing")
     for option, value in ("--metadata", "Token=a"), ("--metadata", "token"), ("--hash-key", ""), ("--traceparent", "00-0-0-0"), ("--tracestate", "a=b"):
         s.refuses(s.apps, ["echo", option, value], option, 2)
     s.refuses(s.apps, ["echo", "--congestion", "reno"], "--congestion is one of cubic, newreno, bbr", 2)

@@ -97,10 +97,14 @@ static void print_answer(struct call *c, const struct rpcnet_answer *a) {
   if (c->is_json && rn_typed_error(&c->typed, a, &json))
     print_json(c, json);
   fputs("rpcnet-call: ", stderr);
+  const bool ends_stream = c->is_stream && a->status == RPCNET_ANSWER_ERROR;
+  const bool lacks_cause = rn_wire_is_failed_text(a->data, a->len);
+  if (ends_stream && !lacks_cause && !c->explains) /* scripts may look for that text */
+    fputs(RN_WIRE_FAILED_TEXT ": ", stderr);
   rn_terminal_put(stderr, a->data, a->len, false);
-  if (c->is_stream && a->status == RPCNET_ANSWER_ERROR && rn_wire_is_failed_text(a->data, a->len))
+  if (ends_stream && lacks_cause)
     fputs(" (a stream does not say why: the method may be unknown, not a streaming one, denied or "
-          "without workers, or its handler has failed; --verbose may tell more)",
+          "without workers, or its handler has failed)",
           stderr);
   if (c->explains)
     fprintf(stderr, " [%s]", rpcnet_code_name(a->code));
@@ -373,9 +377,7 @@ static void pipe_bytes(struct call *c, struct rpcnet_stream *s) {
 
 /* The library's thread keeps the connection alive while this one waits for a slow stdout. */
 static void talk(struct call *c, struct rpcnet_client *cl) {
-  struct rpcnet_stream *s = c->explains
-                                ? rpcnet_stream_open_with(cl, c->method, &c->context, on_ready, c)
-                                : rpcnet_stream_open(cl, c->method, on_ready, c);
+  struct rpcnet_stream *s = rpcnet_stream_open_with(cl, c->method, &c->context, on_ready, c);
   (c->is_raw ? pipe_bytes : pipe_lines)(c, s);
   rpcnet_stream_close(s);
 }

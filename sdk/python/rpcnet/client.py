@@ -11,9 +11,9 @@ import weakref
 from collections.abc import AsyncIterable, Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
-from rpcnet import _native, errors, exits, json_text, options
+from rpcnet import _native, errors, exits, json_text, options, outgoing
 from rpcnet.compat import Self, Unpack
-from rpcnet.data import Data, flat, items_of
+from rpcnet.data import Data, Item, flat, items_of
 from rpcnet.links import HubLink, Link, LoopLink, current_hub, for_driver
 from rpcnet.metadata import Metadata
 from rpcnet.options import CallOptions, ClientOptions, Context, Servers, Tags, Worker
@@ -209,7 +209,7 @@ class Client(_Base):
 
     def call_json(self, method: str, value: Any = None, timeout: float | None = None, **context: Unpack[Context]) -> Any:
         """As `call`, but sends a value as JSON, and reads the result as JSON."""
-        return _json_result(method, self.call(method, json_text.to_json(value), timeout, **context))
+        return _json_result(method, self.call(method, outgoing.to_json(value), timeout, **context))
 
     def _stream(self, method: str, items: Iterable[Any] | None, given: CallOptions, typed: Method | None = None) -> Stream[Any, Any]:
         link = self._current()
@@ -221,8 +221,8 @@ class Client(_Base):
             link.keep()
         return Stream(native, items, given.get("response_metadata"), typed, link, news, self)
 
-    def stream(self, method: str, items: Data | Iterable[Data] | None = None, **given: Unpack[CallOptions]) -> Stream[Data, bytes]:
-        """Calls a streaming method. items is one request, or an iterable of them. Without it, use send and end of the stream."""
+    def stream(self, method: str, items: Item | Iterable[Item] | None = None, **given: Unpack[CallOptions]) -> Stream[Item, bytes]:
+        """Calls a streaming method. items is one request, or an iterable of them. A model goes as JSON. Without items, use send and end of the stream."""
         return self._stream(method, items_of(items), given)
 
     def call_all(self, method: str, params: Data = b"", timeout: float | None = None, **context: Unpack[Context]) -> dict[str, bytes | errors.Error]:
@@ -280,7 +280,7 @@ class AsyncClient(_Base):
 
     async def call_json(self, method: str, value: Any = None, timeout: float | None = None, **context: Unpack[Context]) -> Any:
         """As `call`, but sends a value as JSON, and reads the result as JSON."""
-        return _json_result(method, await self.call(method, json_text.to_json(value), timeout, **context))
+        return _json_result(method, await self.call(method, outgoing.to_json(value), timeout, **context))
 
     def _stream(self, method: str, items: Iterable[Any] | AsyncIterable[Any] | None, given: CallOptions, typed: Method | None = None) -> AsyncStream[Any, Any]:
         news, link = asyncio.Event(), self._attached(asyncio.get_running_loop())
@@ -290,8 +290,8 @@ class AsyncClient(_Base):
         link.keep()
         return AsyncStream(native, items, given.get("response_metadata"), typed, news, self)
 
-    def stream(self, method: str, items: Data | Iterable[Data] | AsyncIterable[Data] | None = None, **given: Unpack[CallOptions]) -> AsyncStream[Data, bytes]:
-        """Calls a streaming method. items is one request, or an iterable of them. Without it, use send and end of the stream."""
+    def stream(self, method: str, items: Item | Iterable[Item] | AsyncIterable[Item] | None = None, **given: Unpack[CallOptions]) -> AsyncStream[Item, bytes]:
+        """Calls a streaming method. items is one request, or an iterable of them. A model goes as JSON. Without items, use send and end of the stream."""
         return self._stream(method, items_of(items), given)
 
     async def call_all(self, method: str, params: Data = b"", timeout: float | None = None, **context: Unpack[Context]) -> dict[str, bytes | errors.Error]:

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Any, Protocol, TypeAlias
+from typing import Any, ClassVar, Protocol, TypeAlias
+
+from rpcnet.hints import is_model
 
 
 class Buffer(Protocol):
@@ -15,6 +17,18 @@ class Buffer(Protocol):
 
 Data: TypeAlias = bytes | bytearray | memoryview | str | Buffer
 """What a call or an item carries. Text is sent as UTF-8, and an array as the bytes of its elements, row by row."""
+
+
+class _Dataclass(Protocol):
+    __dataclass_fields__: ClassVar[dict[str, Any]]
+
+
+class _Model(Protocol):
+    __pydantic_fields_set__: set[str]
+
+
+Item: TypeAlias = Data | _Dataclass | _Model
+"""What a client's stream takes. A dataclass or a model of pydantic is sent as JSON."""
 
 _FIELD_NAME = re.compile(":[^:]*:")
 _TEXTS = re.compile(r"[<>=]?\d+[sw]")  # the format of an array of numpy whose elements are bytes or str
@@ -34,7 +48,7 @@ def flat(value: Any) -> Any:
     try:
         view = memoryview(value)
     except TypeError:
-        advice = ': for JSON, a handler needs returns="json", and a client call_json' if isinstance(value, dict | list) else ""
+        advice = ': for JSON, a handler needs returns="json", and a client call_json' if isinstance(value, dict | list) or is_model(type(value)) else ""
         raise TypeError(f"expected str or a bytes-like object, not {type(value).__qualname__}{advice}") from None
     except ValueError:  # numpy has no format for its dates
         if not hasattr(value, "dtype") or value.dtype.hasobject:
@@ -63,11 +77,17 @@ def _refuse_mapping(value: Any) -> None:
         raise TypeError(f"a {type(value).__qualname__} is no item, and only its keys would be sent: encode it, or give a list of items")
 
 
+def _has_own_items(value: Any) -> bool:
+    """Every model of pydantic iterates over its fields."""
+    return hasattr(value, "__aiter__") or not getattr(getattr(type(value), "__iter__", None), "__module__", "pydantic").startswith("pydantic")
+
+
 def items_of(value: Any) -> Any:
-    """Returns the items of a stream without types. Data is iterable too, but it stands for one item."""
+    """Returns the items of a stream without types. Data and models are iterable too, but each stands for one item."""
     _refuse_mapping(value)
     if not _is_data(value):
-        return value
+        is_one = is_model(type(value)) and not _has_own_items(value)
+        return (value,) if is_one else value
     return (value if isinstance(value, (bytes, str)) else bytes(flat(value)),)  # the caller may fill its buffer again at once
 
 

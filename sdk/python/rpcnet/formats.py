@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import codecs
+import collections.abc
 import datetime
 import decimal
 import enum
@@ -16,6 +17,7 @@ from typing import Any, Literal, TypeAlias
 
 from rpcnet import errors, hints, json_text, models
 from rpcnet.data import Data, flat
+from rpcnet.declared import Declared
 from rpcnet.hints import Hint
 from rpcnet.json_text import from_json, to_json
 from rpcnet.logs import log
@@ -25,6 +27,8 @@ Returns: TypeAlias = Literal["bytes", "text", "json"] | Callable[[Any], Data] | 
 
 _JSON = tuple(json_text.NAMES)
 _SCALARS = (datetime.date, datetime.time, datetime.timedelta, decimal.Decimal, pathlib.PurePath, uuid.UUID)  # none can be made of bytes
+_ONLY_JSON = (int, float, enum.Enum, collections.abc.Mapping, collections.abc.Sequence, collections.abc.Set, *_SCALARS)
+_DATA = (bytes, bytearray, memoryview, str)
 
 
 def _converted(function: Callable[[bytes], Any], data: bytes) -> Any:
@@ -55,7 +59,7 @@ def _is_type_of_json(takes: Any) -> bool:
     if hints.is_pydantic(cls):
         root = cls.model_fields["root"].annotation if cls.__pydantic_root_model__ else None  # type: ignore[attr-defined]
         return root not in (bytes, str, Any)
-    if hasattr(cls, "__total__") or issubclass(cls, _SCALARS):
+    if hints.is_typed_dict(cls) or issubclass(cls, _SCALARS):
         return True
     try:
         inspect.signature(cls).bind(b"")
@@ -69,7 +73,7 @@ def _is_type_of_json(takes: Any) -> bool:
 def _gives_json(returns: Any) -> bool:
     if typing.get_origin(returns) is not None:
         return _is_type_of_json(returns)
-    return (inspect.isclass(returns) and (hints.is_model(returns) or issubclass(returns, _SCALARS))
+    return (inspect.isclass(returns) and (hints.is_record(returns) or issubclass(returns, _SCALARS))
             and not issubclass(returns, bytes | bytearray | str) and not hasattr(returns, "__buffer__"))
 
 
@@ -81,10 +85,10 @@ def _may_convert_itself(function: Callable[..., Any], takes: Takes) -> bool:
     return takes is not None or (first is not None and first.kind is not first.VAR_POSITIONAL)
 
 
-def _typed(read: Callable[[bytes], Any], as_they_are: tuple[type, ...], data: bytes) -> Any:
+def _typed(reader: models.Reader, data: bytes) -> Any:
     """pydantic alone would let NaN and infinity pass."""
-    value = from_json(data, is_request=True)
-    return value if type(value) in as_they_are else read(data.removeprefix(codecs.BOM_UTF8))
+    reader.screen(from_json(data, is_request=True), len(data))
+    return reader.read(data.removeprefix(codecs.BOM_UTF8), json_text.has_huge_integer(data))
 
 
 def _has_model(value: Any) -> bool:
@@ -109,7 +113,7 @@ class Formats:
 
     def settle(self, is_last: bool = True) -> None:
         """Raises TypeError if the method cannot convert. is_last: no further name will be defined."""
-        self._is_typed = False
+        self._is_typed, self._unchecked = False, ""
         try:
             self.decode = self._typed_decoder(is_last)
             self._is_typed = self.decode is not None
@@ -120,26 +124,32 @@ class Formats:
             return
         self.decode, self.is_settled = self.decode or self._plain_decoder(), True
 
-    def _models_in(self, hint: Hint, test: Callable[[Any], bool], is_last: bool) -> Any:
-        try:
-            return hint.with_models(test)
-        except NameError as why:  # at last, it is a name that only type checkers import
-            if not is_last:
-                raise
-            if self._is_typed:
-                log.warning("%s: results are sent unchecked and with all their fields, because in their annotation %s", self._name, why)
-            return None
+    def _reading(self, hint: Any) -> Callable[[bytes], Any]:
+        return functools.partial(_typed, models.Reader(self._name, hint, self._request.names))
 
     def _typed_decoder(self, is_last: bool) -> Callable[[bytes], Any] | None:
         takes, request = self._takes, self._request
         if _is_type_of_json(takes):
-            return functools.partial(_typed, models.reader(self._name, takes, request.names), ())
+            return self._reading(takes)
         if takes not in (None, "json") or not self._heeds_annotation:
             return None
-        hint = self._models_in(request, hints.is_model, is_last)
-        if hint is None or (takes is None and request.admitted((bytes,))):
+        try:
+            hint, record = request.with_models(), request.with_models(hints.is_record) if takes is None else None
+        except NameError as why:
+            if not is_last:
+                raise
+            log.warning("%s: requests arrive unchecked as %s, because in their annotation %s. Import that name outside of TYPE_CHECKING%s", self._name,
+                        "plain JSON" if takes else "bytes", why, "" if takes else ', or write takes="bytes"')
             return None
-        return functools.partial(_typed, models.reader(self._name, hint, request.names), request.admitted(_JSON, beside_models=True))
+        if takes is None and request.admitted((bytes,)):
+            return None
+        try:
+            return self._reading(hint or record) if hint or record else None
+        except TypeError as why:
+            if hint is not None:
+                raise
+            self._unchecked = str(why).removeprefix(f"{self._name}: ")  # a TypedDict alone does not require pydantic
+            return None
 
     def _plain_decoder(self) -> Callable[[bytes], Any] | None:
         """Warns if the handler's annotation rules out all that it can get."""
@@ -152,6 +162,9 @@ class Formats:
                 log.warning("%s: the first parameter of takes=%s gets the bytes of the whole request. For JSON, give it fields of other types",
                             self._name, takes.__qualname__)
             return functools.partial(_converted, takes)
+        if self._unchecked:
+            log.warning('%s: the handler gets bytes, because %s. With takes="json" it would get plain values, unchecked', self._name, self._unchecked)
+            return None
         classes = self._request.admitted((bytes,) if takes is None else (str,) if takes == "text" else _JSON)
         if set(classes) <= {type(None)}:
             fitting = set(self._request.admitted((bytes, *_JSON))) - {type(None)}
@@ -165,38 +178,86 @@ class Formats:
     def _encoder(self, is_last: bool) -> Callable[[Any], Any] | None:
         returns = self._returns
         if _gives_json(returns):
-            write = models.writer(self._name, returns, self._result.names, json_text.plain)
-            return lambda value: to_json(write(value))
+            return self._written(returns)
         if callable(returns):
             return lambda value: flat(returns(value))
         if returns not in (None, "json"):
             return None
         is_json = "json" in (returns, self._takes)
-        hint = self._models_in(self._result, hints.is_pydantic if is_json and not self._is_typed else hints.is_model, is_last)
-        checked = self._checked(hint) if hint is not None else to_json
-        if self._is_typed:
-            return lambda value: value if returns is None and isinstance(value, bytes | bytearray) else checked(value)
-        if is_json:
-            return to_json if checked is to_json else functools.partial(self._models_only, checked)
-        return None if hint is None else functools.partial(_bytes_or, checked)
-
-    def _models_only(self, checked: Callable[[Any], bytes], value: Any) -> bytes:
-        if _has_model(value):
-            return checked(value)
-        if value and not self._has_warned:
-            self._has_warned = True
-            log.warning("%s: a result without a model is sent with all its fields. To check and filter it, name its type in returns=...", self._name)
-        return to_json(value)
-
-    def _checked(self, hint: Any) -> Callable[[Any], bytes]:
-        """Results of dataclasses need no pydantic, and may have fields that it does not know, such as arrays."""
         try:
-            write = models.writer(self._name, hint, self._result.names, json_text.plain)
-        except TypeError:
-            if self._is_typed and self._result.with_models(hints.is_pydantic) is not None:
+            checked = self._plain_json() if is_json and not self._is_typed else self._checked()
+        except NameError as why:  # at last, it is a name that only type checkers import
+            if not is_last:
                 raise
+            return self._not_knowing(why, is_json)
+        if self._is_typed:
+            return functools.partial(_json_or_bytes, checked or to_json) if returns is None else checked or to_json
+        if checked is not None:
+            return checked if is_json else functools.partial(_bytes_or, checked)
+        classes = [cls for cls in self._result.classes() if issubclass(cls, _ONLY_JSON) and not issubclass(cls, _DATA)]
+        if not classes:
+            return None
+        return functools.partial(_bytes_or, _empty_or_json if self._result.admitted(_DATA) else to_json)
+
+    def _not_knowing(self, why: NameError, is_json: bool) -> Callable[[Any], Any] | None:
+        log_it = functools.partial(self._warn_once, f"results are sent unchecked and with all their fields, because in their annotation {why}")
+        if self._is_typed or is_json:
+            log_it()
+            return to_json if is_json else functools.partial(_json_or_bytes, to_json)
+
+        def encode(value: Any) -> Any:
+            if hints.is_model(type(value)):
+                log_it()
+            return bytes_or_model(value)
+
+        return encode
+
+    def _warn_once(self, text: str) -> None:
+        if not self._has_warned:
+            self._has_warned = True
+            log.warning("%s: %s", self._name, text)
+
+    def _plain_json(self) -> Callable[[Any], bytes]:
+        """A method that takes plain JSON checks only results with a model of pydantic. Its callers may rely on all fields of the others."""
+        hint = self._result.with_models(hints.is_record)
+        if hint is None:
             return to_json
-        return lambda value: to_json(write(value))
+        checked = self._checked() if self._result.with_models(hints.is_pydantic) is not None else None
+        declared = Declared(hint, self._result.names)
+
+        def encode(value: Any) -> bytes:
+            if checked is not None and _has_model(value):
+                return checked(value)
+            if not self._has_warned and (value if checked is not None else declared.has_others(value)):
+                self._warn_once("a result is sent with all its fields. To check and filter it, name its type in returns=...")
+            return to_json(value)
+
+        return encode
+
+    def _checked(self) -> Callable[[Any], bytes] | None:
+        """Results of dataclasses need no pydantic, and may have fields that it does not know, such as arrays. None: it declares no fields."""
+        if (hint := self._result.with_models()) is not None:
+            try:
+                return self._written(hint)
+            except TypeError:
+                if self._is_typed and self._result.with_models(hints.is_pydantic) is not None:
+                    raise
+        elif (hint := self._result.with_models(hints.is_record)) is None:
+            return None
+        declared = Declared(hint, self._result.names)
+        return lambda value: to_json(declared.only(value, value))
+
+    def _written(self, hint: Any) -> Callable[[Any], bytes]:
+        write, declared = models.writer(self._name, hint, self._result.names, json_text.plain), Declared(hint, self._result.names)
+        return lambda value: to_json(declared.only(*write(value)))
+
+
+def _json_or_bytes(encode: Callable[[Any], bytes], value: Any) -> Any:
+    return value if isinstance(value, bytes | bytearray) else encode(value)
+
+
+def _empty_or_json(value: Any) -> bytes:
+    return b"" if value is None else to_json(value)
 
 
 def _bytes_or(encode: Callable[[Any], bytes], value: Any) -> Any:

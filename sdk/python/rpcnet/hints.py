@@ -6,6 +6,7 @@ import collections
 import dataclasses
 import functools
 import inspect
+import sys
 import types
 import typing
 from collections.abc import Callable, Iterator, Mapping
@@ -36,7 +37,7 @@ def _evaluated(hint: Any, names: Mapping[str, Any]) -> Any:
     return hint
 
 
-def _alternatives(hint: Any, names: Mapping[str, Any]) -> Iterator[Any]:
+def alternatives(hint: Any, names: Mapping[str, Any]) -> Iterator[Any]:
     """Yields the members of a union, without their quotes, aliases and wrappers."""
     hint = _evaluated(hint, names)
     origin, arguments = typing.get_origin(hint), typing.get_args(hint)
@@ -52,7 +53,7 @@ def _alternatives(hint: Any, names: Mapping[str, Any]) -> Iterator[Any]:
         yield hint
         return
     for argument in arguments:
-        yield from _alternatives(argument, names)
+        yield from alternatives(argument, names)
 
 
 def _admits(hint: Any, cls: type) -> bool:
@@ -74,11 +75,35 @@ def is_model(cls: Any) -> bool:
     return is_pydantic(cls) or (isinstance(cls, type) and dataclasses.is_dataclass(cls))
 
 
+def is_typed_dict(cls: Any) -> bool:
+    return isinstance(cls, type) and hasattr(cls, "__total__")
+
+
+def is_record(cls: Any) -> bool:
+    """Whether a class declares the members of an object in JSON."""
+    return is_model(cls) or is_typed_dict(cls)
+
+
+def fields_of(cls: Any, names: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the annotations of the fields of a record or a named tuple, or Any for those that cannot be evaluated."""
+    if is_pydantic(cls):
+        return {name: field.annotation for name, field in cls.model_fields.items()}
+    found: dict[str, Any] = {}
+    for base in reversed(cls.__mro__):
+        known = {**names, **getattr(sys.modules.get(base.__module__), "__dict__", {}), base.__name__: base}
+        for name, hint in inspect.get_annotations(base).items():
+            try:
+                found[name] = typing.get_type_hints(types.SimpleNamespace(__annotations__={name: hint}), known)[name]
+            except Exception:  # an annotation may be any expression
+                found[name] = Any
+    return {field.name: found.get(field.name, Any) for field in dataclasses.fields(cls)} if dataclasses.is_dataclass(cls) else found
+
+
 def _names(hint: Any, names: Mapping[str, Any], test: Callable[[Any], bool], outer: tuple[Any, ...] = ()) -> bool:
     """A union that also allows a plain dict needs no model. outer: the hints around this one, because an alias may contain itself."""
     if hint in outer:
         return False
-    members = list(_alternatives(hint, names))
+    members = list(alternatives(hint, names))
     named = [test(typing.get_origin(member) or member)
              or any(_names(argument, names, test, (*outer, hint)) for argument in typing.get_args(member)) for member in members]
     return any(named) and not any(_admits(member, dict) for member, is_named in zip(members, named, strict=True) if not is_named)
@@ -102,23 +127,32 @@ class Hint:
     def _members(self) -> list[Any]:
         hints = [self._read()]
         if self._of_items:
-            hints = [(*typing.get_args(hint), Any)[0] for hint in _alternatives(hints[0], self.names) if hint is not types.NoneType]
+            hints = [(*typing.get_args(hint), Any)[0] for hint in alternatives(hints[0], self.names) if hint is not types.NoneType]
         return hints
 
-    def admitted(self, classes: tuple[type, ...], beside_models: bool = False) -> tuple[type, ...]:
-        """Returns those of the classes that it allows. beside_models: without those that an alternative with a model may take."""
+    def _alternatives(self) -> list[Any]:
+        return [hint for member in self._members() for hint in alternatives(member, self.names)]
+
+    def admitted(self, classes: tuple[type, ...]) -> tuple[type, ...]:
+        """Returns those of the classes that it allows."""
         try:
-            hints = [hint for member in self._members() for hint in _alternatives(member, self.names)]
-            rivals = [hint for hint in hints if beside_models and _names(hint, self.names, is_model)]
-            return tuple(cls for cls in classes if any(_admits(hint, cls) for hint in hints) and not any(_admits(hint, cls) for hint in rivals))
+            hints = self._alternatives()
+            return tuple(cls for cls in classes if any(_admits(hint, cls) for hint in hints))
         except Exception:  # an annotation may be any expression, and a builtin may have no signature
             return classes
+
+    def classes(self) -> list[type]:
+        """Returns the outermost classes that it names, or none if it cannot be read."""
+        try:
+            return [cls for hint in self._alternatives() if isinstance(cls := typing.get_origin(hint) or hint, type)]
+        except Exception:
+            return []
 
     def with_models(self, test: Callable[[Any], bool] = is_model) -> Any:
         """Returns the annotation if it names such a class, else None. The exceptions that a batch may return are left out."""
         try:
             hint = _evaluated(_union(self._members()), self.names)
-            members = list(_alternatives(hint, self.names))
+            members = list(alternatives(hint, self.names))
             results = [member for member in members if not (inspect.isclass(member) and type(member) is type and issubclass(member, BaseException))]
             hint = hint if len(results) == len(members) else _union(results)
             return hint if _names(hint, self.names, test) else None

@@ -12,6 +12,7 @@ import json
 import math
 import pathlib
 import uuid
+from collections.abc import Callable
 from typing import Any, NoReturn
 
 from rpcnet import hints, models
@@ -19,6 +20,8 @@ from rpcnet import hints, models
 NAMES = {dict: "an object", list: "an array", str: "a string", int: "an integer", float: "a number", bool: "a boolean", type(None): "null"}
 _AS_TEXT = (uuid.UUID, decimal.Decimal, pathlib.PurePath, ipaddress.IPv4Address, ipaddress.IPv6Address, ipaddress.IPv4Network, ipaddress.IPv6Network)
 _KEYS = (str, int, float, type(None))
+_DIGITS = bytes.maketrans(b"123456789", b"000000000")
+_FLOAT_DIGITS = b"0" * 309  # the largest float has that many
 
 
 def _refuse_constant(name: str) -> NoReturn:
@@ -62,26 +65,71 @@ def _key(key: Any) -> Any:
     return key if isinstance(key, _KEYS) else _key(plain(key))
 
 
-def _with_plain_keys(value: Any) -> Any:
-    if isinstance(value, dict):
-        return {_key(key): _with_plain_keys(item) for key, item in value.items()}
-    if isinstance(value, list | tuple):
-        return [_with_plain_keys(item) for item in value]
-    return value if isinstance(value, _KEYS) else _with_plain_keys(plain(value))
+class Unsendable(Exception):
+    """A value has no form in JSON. The text begins with the path of its field."""
+
+    def __init__(self, why: object, *path: object) -> None:
+        super().__init__(f"{'.'.join(map(str, path))}: {why}" if path else str(why))
+        self.why, self.path = why, path
+
+
+class _WrongType(Unsendable, TypeError):
+    pass
+
+
+class WrongValue(Unsendable, ValueError):
+    pass
+
+
+def within(key: object, error: Exception) -> Exception:
+    """Returns the error with one more step before its path."""
+    why, path = (error.why, error.path) if isinstance(error, Unsendable) else (error, ())
+    return (_WrongType if isinstance(error, TypeError) else WrongValue)(why, key, *path)
+
+
+def all_plain(value: Any, default: Callable[[Any], Any] = plain) -> Any:
+    """Returns a value that has only the classes of JSON, or raises an error that names the field. default: as `plain`."""
+    if isinstance(value, float) and not math.isfinite(value):
+        raise ValueError(f"JSON has no {value}")
+    if isinstance(value, _KEYS):
+        return value
+    if not isinstance(value, dict | list | tuple):
+        return all_plain(default(value), default)
+    found = {}
+    for key, item in value.items() if isinstance(value, dict) else enumerate(value):
+        try:
+            found[_key(key)] = all_plain(item, default)
+        except (TypeError, ValueError) as why:
+            raise within(key, why) from None
+    return found if isinstance(value, dict) else list(found.values())
 
 
 _DECODER = json.JSONDecoder(parse_constant=_refuse_constant)
 _REQUEST_DECODER = json.JSONDecoder(parse_constant=_refuse_constant, parse_float=_finite)
-_ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=plain)
 
 
-def to_json(value: Any) -> bytes:
+def encoder_with(default: Callable[[Any], Any]) -> json.JSONEncoder:
+    return json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=default)
+
+
+_ENCODER = encoder_with(plain)
+
+
+def to_json(value: Any, encoder: json.JSONEncoder = _ENCODER) -> bytes:
     """UTF-8 cannot carry half of a surrogate pair, so that becomes an escape of JSON."""
     try:
-        text = _ENCODER.encode(value)
-    except TypeError:  # the encoder asks `plain` for no key
-        text = _ENCODER.encode(_with_plain_keys(value))
+        text = encoder.encode(value)
+    except (TypeError, ValueError) as why:  # the encoder asks `plain` for no key, and names no field
+        try:
+            text = encoder.encode(all_plain(value, encoder.default))
+        except RecursionError:  # the value contains itself
+            raise why from None
     return text.encode(errors="backslashreplace")
+
+
+def has_huge_integer(data: bytes) -> bool:
+    """Whether JSON may have an integer that overflows a float."""
+    return _FLOAT_DIGITS in data.translate(_DIGITS)
 
 
 def from_json(data: bytes, classes: tuple[type, ...] = (), is_request: bool = False) -> Any:

@@ -8,9 +8,8 @@ from collections.abc import AsyncIterable, Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from rpcnet import _native, errors, exits
+from rpcnet import _native, errors, exits, outgoing
 from rpcnet.compat import Self
-from rpcnet.data import flat
 from rpcnet.links import Link, on_loop
 from rpcnet.metadata import Metadata
 
@@ -41,7 +40,7 @@ class _Sender:
         self.closed = False
 
     def encoded(self, item: Any) -> Any:
-        return flat(item) if self.typed is None else self.typed.encode_request(item)
+        return outgoing.to_item(item) if self.typed is None else self.typed.encode_request(item)
 
     def offer(self, data: Any) -> int:
         """Returns OK, AGAIN or CLOSED."""

@@ -81,7 +81,7 @@ def annotation_does_not_fit(scene):
     """a handler whose annotation rules out what it gets causes one warning, and no other handler does"""
     handlers = {  # by decorator: the annotations that cause a warning, and those that do not
         "method": (["str", "dict", "Optional[str]", "str | None", "Optional['str']", "list[str]", "Sequence[str]", "Annotated[str, 1]", "Literal['a']",
-                    "Name", "Fields", "Own", "int"],
+                    "Name", "Own", "int"],
                    ["bytes", "str | bytes", "Optional[bytes]", "Any", "object", "AnyStr", "Sized", "rpcnet.data.Data", "'Missing'", "'some words'"]),
         "method(takes='bytes')": ([], ["str"]),
         "method(takes='text')": (["bytes", "dict"], ["str", "Name", "Optional[str]"]),

@@ -6,18 +6,21 @@ import datetime
 import decimal
 import enum
 import functools
+import inspect
 import io
 import json
 import uuid
 from collections.abc import AsyncIterator, Iterator
-from typing import Annotated, Any, Generic, NamedTuple, TypedDict, TypeVar
+from typing import Annotated, Any, Generic, Literal, NamedTuple, TypedDict, TypeVar
 
 import numpy
 import pydantic
+import typing_extensions
 import rpcnet
 from cases import case
 from helpers import logged, once_served, raises, same, script
-from nodes import PATIENCE_S, check, run
+from nodes import BUILD, PATIENCE_S, check, run
+from python_site import ROOT
 
 _ID = uuid.UUID(int=7)
 
@@ -140,7 +143,7 @@ async def models_in_and_out(scene):
         for method, request, text in [("by_class", "{}", "text: Field required"), ("by_json", '{"text": "a", "filters": [{"since": 1.5}]}', "filters.0.since: "),
                                       ("by_annotation", "[]", "should be an object"), ("by_annotation", "", "expected JSON"),
                                       ("register", json.dumps({**account, "age": -1}), "age: "), ("register", json.dumps({**account, "age": 1e999}), "Infinity"),
-                                      ("nested", json.dumps({"a": [{}] * 1000}), "a.4.text: Field required; and 995 more")]:
+                                      ("nested", json.dumps({"a": [{}] * 1000}), "error: a.0.text: Field required")]:
             status, error = await _post(method, request)
             check(status == 400 and text in error["message"] and "secret" not in error["message"], f"{method}: {status} {error}")
         with raises(rpcnet.InvalidArgument, "password: Field required"):
@@ -238,3 +241,133 @@ def models_at_the_start(scene):
                  hidden + "service.method('find', takes='json')(lambda query: datetime.date.fromisoformat(query['day']))\n"):
         with script(scene, "finder", head + text + ready):
             same(once_served(scene.client, "find", '{"day": "2027-01-02"}'), b'"2027-01-02"')
+
+
+class _Login(pydantic.BaseModel):
+    password: pydantic.SecretStr
+    dry_run: bool = pydantic.Field(False, serialization_alias="dryRun")
+
+
+@case
+async def a_value_that_cannot_travel_is_named(scene):
+    """the client raises before the call; what has arrived rightly before keeps its form"""
+    class Doubled(pydantic.BaseModel):
+        count: Annotated[int, pydantic.AfterValidator(lambda count: 2 * count)]
+
+    class Ambiguous(pydantic.BaseModel):
+        days: list[str | datetime.date]
+
+    class Loose(pydantic.BaseModel):
+        of: Any
+        price: Annotated[float, pydantic.PlainSerializer(lambda price: round(price, 1))] = 0.5
+
+        @pydantic.computed_field
+        def total(self) -> float:
+            return 2 * self.price
+
+    @dataclasses.dataclass
+    class Timed:
+        wait: datetime.timedelta
+        vector: list[float]
+        login: _Login | None = None
+
+        def __post_init__(self):
+            self.wait *= 2
+
+    service, day = rpcnet.Service(), datetime.date(2027, 1, 2)
+    service.method("mirror", takes="json")(lambda value: value)
+    service.method("login", takes=list[_Login])(lambda logins: [(one.password.get_secret_value(), one.dry_run) for one in logins])
+    service.stream("logins", takes=_Login)(lambda logins: [one.password.get_secret_value() for one in logins])
+    login = _Login(password="hunter2", dry_run=True)
+    async with service, rpcnet.AsyncClient(timeout=PATIENCE_S) as client:
+        same(await client.call_json("login", [login]), [["hunter2", True]])
+        same([[item async for item in client.stream("logins", given)] for given in (login, [login, login])], [[b'["hunter2"]'], [b'["hunter2","hunter2"]']])
+        both = {"password": "hunter2", "dryRun": True, "dry_run": True}
+        for value, form in [(login, both), ({"token": pydantic.SecretStr("a")}, {"token": "a"}), (Loose(of=(day, {1: 2})), {"of": [str(day), {"1": 2}], "price": 0.5, "total": 1}),
+                            (Loose(of=[login], price=0.25), {"of": [both], "price": 0.25}),
+                            (Timed(datetime.timedelta(seconds=1), numpy.ones(1), login), {"wait": 2, "vector": [1], "login": both})]:
+            same(await client.call_json("mirror", value), form)
+        for value, kind, path in [({"a": [Doubled(count=1)]}, ValueError, "a.0.count: "), (Ambiguous(days=["x", day]), ValueError, "days.1: "),
+                                  (Loose(of=[float("nan")]), ValueError, "of.0: "), ({"a": {"b": object()}}, TypeError, "a.b: "),
+                                  (Loose(of={"file": io.BytesIO}), TypeError, "of.file: ")]:
+            with raises(kind, path):
+                await client.call_json("mirror", value)
+
+
+@case
+async def annotations_of_results_and_unions(scene):
+    """a result's annotation chooses JSON, and filters with generic classes too; each alternative of a union is checked"""
+    item = TypeVar("item")
+
+    @dataclasses.dataclass
+    class Page(Generic[item]):
+        items: list[item]
+        scores: numpy.ndarray
+
+    class Fields(typing_extensions.TypedDict):
+        count: int
+
+    class Price(pydantic.BaseModel):
+        amount: float
+        serial: int = 0
+
+    service, account = rpcnet.Service(), _Account(userId=_ID, password="secret")
+    results = [(dict, {"a": 1}, b'{"a":1}'), (list[str], ["a"], b'["a"]'), (int | None, None, b"null"), (bool, True, b"true"), (Fields, {"count": 1, "secret": 2}, b'{"count":1}'),
+               (dict | str | None, "a", b"a"), (dict | str | None, None, b""), (list[float], numpy.zeros(1), bytes(8)), (numpy.ndarray | None, None, b""),
+               (Page[_User], Page((account,), numpy.ones(1)), b'{"items":[{"userId":"%s","age":1.0}],"scores":[1.0]}' % str(_ID).encode())]
+    for number, (annotation, result, _) in enumerate(results):
+        def handler(result=result):
+            return result
+
+        handler.__signature__ = inspect.Signature(return_annotation=annotation)
+        service.method(f"result{number}")(handler)
+
+    @service.method
+    def purge(what: Price | Literal["all"] | list[int]):
+        return repr(what)
+
+    @service.method
+    def counted(fields: Fields):
+        return fields
+
+    async with service, rpcnet.AsyncClient(timeout=PATIENCE_S) as client:
+        same([await client.call(f"result{number}") for number in range(len(results))], [wanted for _, _, wanted in results])
+        same([await client.call_json("purge", request) for request in ("all", [1], {"amount": 1, "serial": 10**400})],
+             ["'all'", "[1]", repr(Price(amount=1, serial=10**400))])
+        same(await client.call_json("counted", {"count": "5"}), {"count": 5})
+        for method, request, text in [("purge", "other", "'all'"), ("purge", ["x"], "valid integer"), ("purge", {"amount": 10**400}, "amount: "),
+                                      ("counted", {}, "count: Field required")]:
+            with raises(rpcnet.InvalidArgument, text):
+                await client.call_json(method, request)
+        service.stream("rows", takes=Price)(list)
+        said = await asyncio.to_thread(run, "sh", "-c", '"$0" localhost --stream rows {} 2>&1; true', ROOT / BUILD / "tools/rpcnet-call")
+        check("amount: Field required" in said, said)
+
+
+@case
+def what_is_not_checked_causes_a_warning(scene):
+    """and a result is filtered without pydantic too"""
+    tree = "import pydantic\nclass A(pydantic.BaseModel):\n  of: '{}'\nclass B(pydantic.BaseModel):\n  of: 'A | B | None'\n@service.method\ndef it(a: A): ...\n"
+    head, start = "import dataclasses, typing\nservice = rpcnet.Service()\n", "async def main():\n  async with service: ...\nasyncio.run(main())\n"
+    hidden = "sys.modules['pydantic'] = sys.modules['pydantic_core'] = None\n"
+    for text, says in [("@service.method\ndef it(query: 'Query'): ...\n", "requests arrive unchecked as bytes"),
+                       ("@service.batch(takes='json')\ndef it(queries: 'list[Query]'): ...\n", "requests arrive unchecked as plain JSON"),
+                       ("@service.method(takes='bytes')\ndef it(query: 'Buffer') -> 'Array': ...\n", ""),
+                       (hidden + "@service.method\ndef it(fields: typing.TypedDict('Fields', {})): ...\n", "gets bytes, because converting JSON to Fields needs pydantic"),
+                       (tree.format("A | B | None"), "Give that union a discriminator"),
+                       (tree.format("A | list[A] | None"), "")]:
+        with script(scene, "warned", head + text + start) as program:
+            check(program.wait() == 0 and says in program.log() and len(program.log().splitlines()) == bool(says), f"{text}: {program.log()}")
+    served = """
+@dataclasses.dataclass
+class Hit:
+    id: int
+Stored = dataclasses.make_dataclass("Stored", ["owner"], bases=(Hit,))
+def find(_) -> list[Hit]: return [Stored(1, "ada")]
+service.method("typed_hits")(find)
+service.method("plain_hits", takes="json")(find)
+service.run()
+"""
+    with script(scene, "hits", hidden + head + served) as program:
+        same([once_served(scene.client, method, "0") for method in ("typed_hits", "plain_hits")], [b'[{"id":1}]', b'[{"id":1,"owner":"ada"}]'])
+        program.awaits("plain_hits: a result is sent with all its fields")
