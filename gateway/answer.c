@@ -150,6 +150,13 @@ void rn_gw_fail_for_size(struct rn_gw_exchange *x, enum rn_gw_metric limit, cons
   fail_above(x, limit, what, x->loop->options->message_bytes);
 }
 
+void rn_gw_fail_for_conversion(struct rn_gw_exchange *x, const char *what) {
+  rn_gw_count(x->loop, RN_GW_LIMIT_CONVERSION);
+  rn_gw_failf(x, RN_REASON_GATEWAY_SIZE, 0,
+              "converting %s takes more than %" PRIu64 " bytes: see the gateway's --memory", what,
+              rn_gw_conversion_bytes(x->loop->options));
+}
+
 static void fail_for_large_response(struct rn_gw_exchange *x) {
   fail_above(x, RN_GW_LIMIT_MESSAGE, "a message of the answer", x->loop->options->response_bytes);
 }
@@ -231,7 +238,10 @@ static bool put_result(struct rn_gw_exchange *x, const struct rpcnet_answer *a) 
   if (x->types == NULL)
     return put_message(x, a->data, a->len);
   if (!rn_typed_response(&x->types->typed, a->data, a->len, &json, &is_error, &why)) {
-    rn_gw_failf(x, RN_REASON_GATEWAY_BAD_RESPONSE, 0, ": %s", why.text);
+    if (json.is_too_large)
+      rn_gw_fail_for_conversion(x, "the response to JSON");
+    else
+      rn_gw_failf(x, RN_REASON_GATEWAY_BAD_RESPONSE, 0, ": %s", why.text);
     return false;
   }
   if (is_error && !x->types->typed.wire->gives_stream)

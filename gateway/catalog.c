@@ -362,6 +362,7 @@ static struct rn_gw_types *types_of(const struct rn_gw_method *m, struct rn_vers
     return NULL;
   }
   t->typed.schema = rn_schema_hash(description.text, description.len);
+  t->typed.memory_bytes = rn_gw_conversion_bytes(m->loop->options);
   return t;
 }
 

@@ -173,6 +173,7 @@ void rn_gw_fail(struct rn_gw_exchange *x, enum rn_reason why);
 void rn_gw_failf(struct rn_gw_exchange *x, enum rn_reason why, uint16_t status, const char *format,
                  ...) __attribute__((format(printf, 4, 5)));
 void rn_gw_fail_for_memory(struct rn_gw_exchange *x);
+void rn_gw_fail_for_conversion(struct rn_gw_exchange *x, const char *what);
 void rn_gw_fail_for_size(struct rn_gw_exchange *x, enum rn_gw_metric limit, const char *what);
 /* An answer that is not that of a call. headers: a list as in http/response.h. */
 void rn_gw_answer_page(struct rn_gw_exchange *x, uint16_t status, struct rn_http_bytes headers,

@@ -104,12 +104,14 @@ static bool try_versions(struct rn_gw_exchange *x, struct rn_http_bytes json,
 static bool convert(struct rn_gw_exchange *x, struct rn_http_bytes json) {
   struct rn_message m = { 0 };
   struct rpcnet_why why;
-  const bool waits = !encode(x->types, json, &m, &why) && x->state != RN_GW_STREAM &&
-                     !try_versions(x, json, &m, &why);
+  const bool waits = !encode(x->types, json, &m, &why) && !m.is_too_large &&
+                     x->state != RN_GW_STREAM && !try_versions(x, json, &m, &why);
   rn_gw_buffer_clear(x->conn, &x->decoded);
   if (waits)
     return false;
-  if (m.data == NULL) {
+  if (m.is_too_large) {
+    rn_gw_fail_for_conversion(x, "the JSON of the request");
+  } else if (m.data == NULL) {
     rn_gw_failf(x, RN_REASON_GATEWAY_BAD_JSON, 0, ": %s", why.text);
   } else if (m.len > x->loop->options->message_bytes) {
     rn_gw_fail_for_size(x, RN_GW_LIMIT_MESSAGE, "in the method's codec, a message of the request");

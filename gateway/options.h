@@ -48,3 +48,9 @@ void rn_gw_options_read(int argc, char **argv, struct rn_gw_options *out);
 static inline uint64_t rn_gw_part(const struct rn_gw_options *o, uint64_t total) {
   return (total + o->threads - 1) / o->threads;
 }
+
+/* The most that converting one message from or to JSON may take. A thread converts one at a time,
+ * so this comes on top of its part of --memory, and keeps the process below twice as much. */
+static inline uint64_t rn_gw_conversion_bytes(const struct rn_gw_options *o) {
+  return rn_gw_part(o, o->memory_bytes) / 4 * 3;
+}

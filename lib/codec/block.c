@@ -14,9 +14,12 @@ static size_t round_up(size_t bytes) { return (bytes + 15) & ~(size_t)15; }
  * guess was too small. The block grows by a factor, so all tries before the last cost little. */
 void *rn_block_decode(const struct rn_block_order *o, struct rpcnet_why *why) {
   const size_t head_bytes = round_up(o->offset + o->type->size);
-  const size_t limit_bytes = round_up(LIMIT_BYTES + LIMIT_PER_BYTE * o->len);
+  const size_t usual_bytes = round_up(LIMIT_BYTES + LIMIT_PER_BYTE * o->len);
+  const bool is_short = o->room != NULL && *o->room < usual_bytes;
+  const size_t limit_bytes = is_short ? *o->room & ~(size_t)15 : usual_bytes;
   size_t bytes = round_up(512 + o->codec->memory_per_byte * o->len);
   for (;;) {
+    bytes = bytes < limit_bytes ? bytes : limit_bytes;
     uint8_t *block = malloc(head_bytes + bytes + (o->copy ? o->len : 0));
     if (block == NULL) {
       rn_codec_why(why, "there is no memory for the value");
@@ -28,6 +31,8 @@ void *rn_block_decode(const struct rn_block_order *o, struct rpcnet_why *why) {
       r.end = r.at + o->len;
     }
     const int status = rn_codec_decode(o->codec, o->type, &r, o->offset, why);
+    if (status == RPCNET_OK && o->room != NULL)
+      *o->room -= (size_t)(r.memory - block) - head_bytes;
     if (status == RPCNET_OK)
       return block;
     free(block);
@@ -36,16 +41,17 @@ void *rn_block_decode(const struct rn_block_order *o, struct rpcnet_why *why) {
     if (bytes == limit_bytes || r.missing_bytes > limit_bytes) {
       rn_codec_why(why, "the value needs more than the %zu bytes of memory that %zu bytes may take",
                    limit_bytes, o->len);
+      if (is_short)
+        *o->room = 0;
       return NULL;
     }
     bytes = round_up(GROWTH * bytes + r.missing_bytes);
-    bytes = bytes < limit_bytes ? bytes : limit_bytes;
   }
 }
 
 void *rpcnet_decode(const struct rpcnet_codec *codec, const struct rpcnet_type *type,
                     const void *data, size_t len, struct rpcnet_why *why) {
-  return rn_block_decode(&(struct rn_block_order){ codec, type, data, len, 0, false }, why);
+  return rn_block_decode(&(struct rn_block_order){ codec, type, data, len, 0, false, NULL }, why);
 }
 
 bool rn_encoded_init(struct rn_encoded *e, const struct rpcnet_codec *codec,

@@ -9,6 +9,9 @@ struct rn_block_order {
   const void *data;
   size_t len, offset;
   bool copy; /* the block gets a copy of data, so data need not last */
+  /* NULL, or the most bytes that the value may take. What it takes is subtracted, and 0 is left if
+   * that was too little. */
+  size_t *room;
 };
 
 /* Returns the block, for free(). Returns NULL and fills in why as rpcnet_decode does. */

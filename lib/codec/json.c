@@ -145,18 +145,34 @@ static void to_node(struct rpcnet_reader *r, yyjson_val *v, struct rn_node *n) {
     *n = (struct rn_node){ RN_NODE_DIGITS, n->len, .data = yyjson_get_raw(v) };
 }
 
+/* yyjson takes the reader's memory as it needs it. That stays: the value's texts are in it. */
+static void *parser_malloc(void *reader, size_t bytes) {
+  return rpcnet_get_memory(reader, 1, bytes);
+}
+
+static void *parser_realloc(void *reader, void *old, size_t old_bytes, size_t bytes) {
+  struct rpcnet_reader *r = reader;
+  if ((size_t)(r->memory - (uint8_t *)old) < old_bytes + 16) /* the last one grows in place */
+    r->memory = old;
+  void *moved = rpcnet_get_memory(r, 1, bytes);
+  return moved != NULL && moved != old ? memcpy(moved, old, old_bytes) : moved;
+}
+
+static void parser_free(void *reader, void *memory) {
+  (void)reader;
+  (void)memory;
+}
+
 static void decode(struct rpcnet_reader *r, const struct rpcnet_type *type, void *value,
                    struct rpcnet_why *why) {
-  const yyjson_read_flag flags = YYJSON_READ_BIGNUM_AS_RAW;
-  const size_t len = (size_t)(r->end - r->at), bytes = yyjson_read_max_memory_usage(len, flags);
-  void *pool = rpcnet_get_memory(r, 1, bytes); /* it stays: the value's texts are in it */
-  yyjson_alc alc;
+  const size_t len = (size_t)(r->end - r->at);
+  const yyjson_alc alc = { parser_malloc, parser_realloc, parser_free, r };
   yyjson_read_err err;
   struct rn_node root;
-  if (pool == NULL)
+  yyjson_doc *doc =
+      yyjson_read_opts((char *)(uintptr_t)r->at, len, YYJSON_READ_BIGNUM_AS_RAW, &alc, &err);
+  if (r->status != RPCNET_OK)
     return;
-  yyjson_alc_pool_init(&alc, pool, bytes);
-  yyjson_doc *doc = yyjson_read_opts((char *)(uintptr_t)r->at, len, flags, &alc, &err);
   if (doc == NULL) {
     r->status = RPCNET_ERROR;
     rn_codec_why(why, "after %zu of %zu bytes: not JSON: %s", err.pos, len, err.msg);

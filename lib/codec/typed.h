@@ -10,11 +10,14 @@
 struct rn_typed {
   struct rn_description *wire, *people;
   uint64_t schema; /* for the owner: the hash of the description, as in wire/schema.h */
+  size_t
+      memory_bytes; /* the most that one conversion takes, with its result; the owner may set it */
 };
 
 struct rn_message {
   char *data; /* from malloc */
   size_t len;
+  bool is_too_large; /* a conversion has failed for rn_typed.memory_bytes */
 };
 
 /* Reads the description of this method. False: why says what is wrong with it. In both cases

@@ -11,6 +11,7 @@ example: tests/system/gateway_limits.py unread_streams
 import contextlib
 import gzip
 import http.client
+import json
 import queue
 import resource
 import select
@@ -30,7 +31,7 @@ import grpc  # noqa: E402
 import h2.events  # noqa: E402
 from cases import case, long_case, main  # noqa: E402
 from nodes import LONG, PATIENCE_S, TIMED, check, timely, until  # noqa: E402
-from python_site import Program  # noqa: E402
+from python_site import Program, generate_python  # noqa: E402
 from sanitizers import SANITIZED, no_report, reports, with_option  # noqa: E402
 from scene import Frames, channel, connect, envelope, failure, is_closed, messages, order, post, resident_bytes, same, scene  # noqa: E402
 from wiring import inside  # noqa: E402
@@ -135,6 +136,56 @@ def gzip_that_inflates(scene):
             return gateway.limited("inflate_rate") > 0
 
         check(any(is_held_up() for _ in range(5)) or not TIMED, "no message has waited")
+
+
+TABLES = """
+use serde::{Deserialize, Serialize};
+#[derive(Serialize, Deserialize)] pub struct Row { pub a: Option<String>, pub b: Option<String>, pub c: Option<String>, pub d: Option<String> }
+#[derive(Serialize, Deserialize)] pub enum Mark { A, Wide([u64; 16]) }
+#[derive(Serialize, Deserialize)] pub struct Table {
+    #[serde(default)] pub text: String,
+    #[serde(default)] pub rows: Vec<Row>,
+    #[serde(default)] pub numbers: Vec<u64>,
+    #[serde(default)] pub lists: Vec<Vec<u8>>,
+    #[serde(default)] pub marks: Vec<Mark>,
+    #[serde(default)] pub map: std::collections::HashMap<String, Row>,
+}
+#[derive(Serialize, Deserialize)] pub enum TablesError { No }
+#[rpcnet::service] pub trait Tables {
+    async fn store(&self, request: Table) -> Result<u32, TablesError>;
+    async fn rows(&self, request: u32) -> Result<Vec<Row>, TablesError>;
+}
+"""
+TABLES_SERVICE = """
+import sys, rpcnet, tables
+class Tables(tables.TablesServer):
+    async def store(self, request, call): return 1
+    async def rows(self, request, call): return [tables.Row()] * request
+rpcnet.Service(Tables(), socket=sys.argv[1]).run()
+"""
+
+
+@case
+def json_that_takes_much_memory(scene):
+    """The worst JSON for each kind of type. A gateway's peak stays below twice its --memory, which capped() checks."""
+    site = Path(scene.world.work, "site")
+    (site / "tables.rpc.rs").write_text(TABLES)
+    generate_python(site / "tables.rpc.rs", site)
+
+    def store(field, item, size):
+        items = b"{%s}" % b",".join(b'"%x":{}' % key for key in range(size // 11)) if field == b"map" else b"[%s]" % b",".join([item] * (size // (len(item) + 1)))
+        return post(gateway, "/Tables.store", b'{"%s":%s}' % (field, items))
+
+    with Program(site / "tables.log", sys.executable, "-c", TABLES_SERVICE, f"{scene.worker.directory}/run/app.sock"), capped(scene, limits=["conversion"]) as gateway:
+        until(lambda: post(gateway, "/Tables.store", b"{}")[0] == 200, PATIENCE_S, "the service has attached")
+        same(post(gateway, "/Tables.store", b'{"text":"%s"}' % (b"x," * 2_000_000))[2], b"1")
+        for field, item in (b"rows", b"{}"), (b"numbers", b"0"), (b"lists", b"[]"), (b"marks", b'"A"'), (b"map", b""):
+            same(store(field, item, 100_000)[2], b"1", field)
+            status, _, body = store(field, item, 4_000_000)
+            check(status == 429 and b"--memory" in body, f"{field}: {status} {body[:200]}")
+        same(len(json.loads(post(gateway, "/Tables.rows", b"1000")[2])), 1000)
+        status, _, body = post(gateway, "/Tables.rows", b"1000000")
+        check(status == 429 and b"converting the response" in body, f"{status} {body[:200]}")
 
 
 @case
