@@ -76,10 +76,41 @@ static bool read_pem(const char *option, const char *path, STACK_OF(X509) * *cer
   return err == RN_OK;
 }
 
+/* Returns the certificates of a CA's file as text, for free(). NULL: it cannot be read. */
+static char *anchors_of(const char *path, struct rn_chain_pem *out) {
+  STACK_OF(X509) *cas = NULL;
+  size_t len = 0;
+  char *file = path != NULL ? rn_sys_read_path(path, RN_PEM_FILE_BYTES, &len) : NULL, why[256];
+  const bool good = file != NULL && rn_pem_certs(file, len, &cas, why, sizeof(why)) == RN_OK;
+  char *text = good ? rn_pem_text(cas, &out->bytes) : NULL;
+  out->text = text;
+  rn_pem_free(cas);
+  if (file != NULL)
+    explicit_bzero(file, len); /* it may hold a key too */
+  free(file);
+  return text;
+}
+
+/* A CA that the gateway knows shows that a root has issued its certificate directly. The clients
+ * may trust other CAs, so it can only remove a doubt. */
+static void clear_doubt(const struct rn_gw_options *o, struct rn_chain_case c,
+                        struct rn_chain_verdict *v) {
+  struct rn_chain_verdict anchored;
+  const char *const paths[] = { o->client_ca, o->client.ca };
+  for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]) && v->level == RN_CHAIN_DOUBT; i++) {
+    char *text = anchors_of(paths[i], &c.anchors[0]);
+    rn_chain_judge(&c, &anchored);
+    if (anchored.level == RN_CHAIN_FINE)
+      *v = anchored;
+    free(text);
+  }
+}
+
 /* As on a node, a fault refuses a renewal, and is a warning at the start. But no gateway starts
  * with a --tls-cert that has expired. Sets *text. */
-static bool judge(const char *path, bool serves, const STACK_OF(X509) * chain, const char *in_use,
-                  char **text) {
+static bool judge(const struct rn_gw_options *o, bool serves, const STACK_OF(X509) * chain,
+                  const char *in_use, char **text) {
+  const char *path = serves ? o->tls_cert : o->client.cert;
   struct rn_chain_case c = { .chain = { in_use, in_use != NULL ? strlen(in_use) : 0 },
                              .serves_none = !serves,
                              .now_s = now_s() };
@@ -88,6 +119,8 @@ static bool judge(const char *path, bool serves, const STACK_OF(X509) * chain, c
   c.before = c.chain;
   c.chain.text = *text = rn_pem_text(chain, &c.chain.bytes);
   rn_chain_judge(&c, &next);
+  if (serves)
+    clear_doubt(o, c, &next);
   const bool good =
       in_use != NULL ? rn_chain_may_replace(&next, &old) : !serves || next.ends_s >= c.now_s;
   if (next.level >= (serves ? RN_CHAIN_DOUBT : RN_CHAIN_FAULT))
@@ -205,7 +238,7 @@ static bool read_server(const struct rn_gw_options *o, const char *in_use, struc
   const bool good = read_pem("--tls-cert", o->tls_cert, &chain, NULL) &&
                     read_pem("--tls-key", o->tls_key, NULL, &key) &&
                     use_pair(out->ctx, o, chain, key) &&
-                    judge(o->tls_cert, true, chain, in_use, &out->chain) &&
+                    judge(o, true, chain, in_use, &out->chain) &&
                     (o->client_ca == NULL ||
                      (read_pem("--client-ca", o->client_ca, &cas, NULL) && use_cas(out->ctx, cas)));
   EVP_PKEY_free(key);
@@ -221,7 +254,7 @@ bool rn_gw_tls_read(const struct rn_gw_options *o, const struct rn_gw_tls *in_us
   bool good = o->tls_cert == NULL || read_server(o, in_use->chain, out);
   if (good && o->client.cert != NULL)
     good = read_pem("--cert", o->client.cert, &chain, NULL) &&
-           judge(o->client.cert, false, chain, in_use->client_chain, &out->client_chain);
+           judge(o, false, chain, in_use->client_chain, &out->client_chain);
   rn_pem_free(chain);
   ERR_clear_error();
   return good;
