@@ -62,9 +62,11 @@ static const struct rn_sys_call base[] = {
 static _Atomic unsigned int dropped;
 
 static void on_drop(int sig) {
+  const int interrupted_errno = errno;
   (void)sig;
   (void)rn_sys_drop_caps(); /* look() finds out if it failed */
   atomic_fetch_add(&dropped, 1);
+  errno = interrupted_errno;
 }
 
 /* Calls fn for every thread but the calling one; returns how many there were, or -1. */
