@@ -264,6 +264,7 @@ static void set_method_lists(struct rn_lcore *lc) {
   const struct rn_config_rpc *r = &lc->topo->config.rpc;
   rn_rpc_server_access(lc->rpc, r->access, r->access_count);
   rn_rpc_server_trust(lc->rpc, r->trusted_directors, r->trusted_directors_count);
+  rn_rpc_server_access_by_caller(lc->rpc, r->access_by_caller);
   rn_rpc_server_early(lc->rpc, r->methods, r->methods_count);
 }
 

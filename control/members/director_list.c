@@ -93,7 +93,7 @@ struct rn_director_group rn_director_group(const struct rn_config *cfg, const ch
   for (uint32_t i = 0; i < d->routes_count; i++)
     routes += key_of_route(d->routes[i].method, &d->routes[i].tags) + d->routes[i].call_all;
   for (uint32_t i = 0; i < cfg->rpc.access_count; i++)
-    apart += key_of_rule(&cfg->rpc.access[i]);
+    apart += key_of_rule(&cfg->rpc.access[i]) + cfg->rpc.access_by_caller;
   snprintf(group.routes, sizeof(group.routes), "1 %08x", (uint32_t)routes);
   if (apart != 0)
     snprintf(group.apart, sizeof(group.apart), "%08x", (uint32_t)apart);

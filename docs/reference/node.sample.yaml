@@ -319,6 +319,10 @@ rpc:
   #   - method: Billing.*
   #     clients: ["spiffe://example.org/billing/*"]
   #     callers: []
+  # For a call from one of rpc.trusted_directors, such as a gateway, the clients of a rule in
+  # rpc.access may match the original caller in place of that peer. The calls that such a peer makes
+  # for itself match them too. Allowed: true or false.
+  # access_by_caller: false
   # Limits on the calls a second of each client. Empty: there are none. Allowed: a list of at most
   # 32, each a mapping.
   # rates:

@@ -39,3 +39,13 @@ bool rn_rpc_access_allows_caller(const struct rn_rpc_access *a, const char *name
   }
   return true;
 }
+
+bool rn_rpc_access_has_client(const struct rn_rpc_access *a, const char *names, size_t bytes,
+                              uint64_t rules) {
+  for (uint64_t left = rules; left != 0; left &= left - 1) {
+    const struct rn_config_access *rule = &a->rules[__builtin_ctzll(left)];
+    if (!rn_identity_names_fit(names, bytes, rule->clients, rule->clients_count))
+      return false;
+  }
+  return true;
+}

@@ -56,3 +56,7 @@ static inline bool rn_rpc_access_asks_caller(const struct rn_rpc_access *a, uint
  * the peer is a trusted director that has named the caller. */
 bool rn_rpc_access_allows_caller(const struct rn_rpc_access *a, const char *names, size_t bytes,
                                  uint64_t rules);
+
+/* Whether the `clients` of each of these rules match one of names[0..bytes). */
+bool rn_rpc_access_has_client(const struct rn_rpc_access *a, const char *names, size_t bytes,
+                              uint64_t rules);

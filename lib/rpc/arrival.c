@@ -20,6 +20,10 @@ void rn_rpc_server_trust(struct rn_rpc_server *v, const char (*patterns)[RN_IDEN
   v->trust_version += 2;
 }
 
+void rn_rpc_server_access_by_caller(struct rn_rpc_server *v, bool by_caller) {
+  v->access_by_caller = by_caller;
+}
+
 bool arrival_is_trusted(const struct rn_rpc_server *v, const struct rn_quic_stream *s) {
   struct rn_identity *peer = rn_quic_conn_peer(rn_quic_stream_conn(s));
   if (peer == NULL || v->trusted_count == 0)
@@ -55,9 +59,21 @@ static void fill_caller(const struct rn_quic_stream *s, struct rn_context *x) {
   }
 }
 
+bool arrival_is_client(const struct rn_rpc_server *v, const struct rn_quic_stream *s,
+                       const struct rn_context *x, uint64_t rules) {
+  struct rn_identity *peer = rn_quic_conn_peer(rn_quic_stream_conn(s));
+  if (rn_rpc_access_allows(&v->access, peer, rules))
+    return true;
+  if (!v->access_by_caller || !arrival_is_trusted(v, s))
+    return false;
+  return x == NULL || (x->has & RN_HAS(CALLER_ADDR)) == 0 ||
+         rn_rpc_access_has_client(&v->access, x->caller_names, x->caller_names_bytes,
+                                  rules & ~peer->allowed);
+}
+
 bool arrival_passes(const struct rn_rpc_server *v, const struct rn_quic_stream *s,
                     const struct rn_context *x, uint64_t rules) {
-  if (!rn_rpc_access_allows(&v->access, rn_quic_conn_peer(rn_quic_stream_conn(s)), rules))
+  if (!arrival_is_client(v, s, x, rules))
     return false;
   if (!rn_rpc_access_asks_caller(&v->access, rules))
     return true;

@@ -92,7 +92,7 @@ void gate_claim(struct rn_call *c) {
   call_set_state(c, CALL_EV_REQUEST);
   rn_wheel_cancel(v->wheel, &c->deadline);
   if (v->stats.draining != 0 || (m == NULL && v->diversion == NULL) ||
-      !rn_rpc_access_allows(&v->access, rn_quic_conn_peer(rn_call_conn(c)), rule)) {
+      !arrival_is_client(v, c->s, NULL, rule)) {
     rn_claim_end(c);
   } else if (m == NULL || m->h->claim == NULL) { /* its calls need no place */
     refuse_claim(c, RPCNET_CODE_UNIMPLEMENTED, 0);

@@ -101,6 +101,9 @@ void rn_rpc_server_access(struct rn_rpc_server *v, const struct rn_config_access
  * kept, not copied: call this again when they have changed. */
 void rn_rpc_server_trust(struct rn_rpc_server *v, const char (*patterns)[RN_IDENTITY_TEXT_BYTES],
                          uint32_t count);
+/* Whether the `clients` of a rule may also match the caller that such a peer names, and match the
+ * calls that it makes for itself. False at first. */
+void rn_rpc_server_access_by_caller(struct rn_rpc_server *v, bool by_caller);
 /* Sets which methods may run on early data, besides those whose handler says so: the entries with
  * `early`. The list is kept, not copied: call this again when it has changed. */
 void rn_rpc_server_early(struct rn_rpc_server *v, const struct rn_config_method *methods,

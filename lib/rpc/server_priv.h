@@ -183,6 +183,7 @@ struct rn_rpc_server {
   struct rn_rpc_access access;
   const struct rn_config_method *configured; /* rn_rpc_server_early */
   uint32_t configured_count;
+  bool access_by_caller;
   const char (*trusted)[RN_IDENTITY_TEXT_BYTES]; /* rn_rpc_server_trust */
   uint32_t trusted_count;
   uint32_t trust_version;               /* even: rn_identity.trust */
@@ -338,6 +339,9 @@ static inline uint64_t arrival_deadline(const struct rn_rpc_server *v, const str
   const uint64_t at_ns = server_now(v) + x->time_left_ns;
   return (x->has & RN_HAS(TIME_LEFT)) == 0 ? 0 : at_ns + (at_ns == 0);
 }
+/* Whether the `clients` of each of these rules allow the call. x: as for arrival_passes. */
+bool arrival_is_client(const struct rn_rpc_server *v, const struct rn_quic_stream *s,
+                       const struct rn_context *x, uint64_t rules);
 /* Whether each of these rules of rpc.access allows the call. x: after arrival_doubt; NULL:
  * empty. */
 bool arrival_passes(const struct rn_rpc_server *v, const struct rn_quic_stream *s,

@@ -502,6 +502,33 @@ TEST_WITH(a_rule_for_callers_ignores_a_name_that_is_not_believed, begin_certifie
   assert_int_equal(seen.runs, 2);
 }
 
+TEST_WITH(by_caller_a_rule_matches_whom_a_trusted_peer_names, begin_certified, teardown) {
+  static const struct rn_config_access rules[] = {
+    { .method = "mirror", .clients = { "dns:admin" }, .clients_count = 1 },
+    { .method = "mirror", .clients = { "dns:nobody" }, .clients_count = 1 },
+  };
+  const struct rn_context anonymous = { .has = RN_HAS(CALLER_ADDR),
+                                        .caller_addr = claim.caller_addr };
+  rn_rpc_server_access(server(), &rules[0], 1);
+  for (int both = 0; both < 2; both++) { /* neither the trust nor the key is enough */
+    rn_rpc_server_trust(server(), trusted, both == 0 ? 2 : 0);
+    rn_rpc_server_access_by_caller(server(), both == 1);
+    ask(&claim, "mirror", 0);
+    expect_error(RPCNET_CODE_PERMISSION_DENIED, true);
+  }
+  rn_rpc_server_trust(server(), trusted, 2);
+  for (int again = 0; again < 2; again++)
+    ask(&claim, "mirror", 0);
+  ask(NULL, "mirror", 0);
+  assert_int_equal(seen.runs, 3);
+  ask(&anonymous, "mirror", 0);
+  expect_error(RPCNET_CODE_PERMISSION_DENIED, true);
+  rn_rpc_server_access(server(), &rules[1], 1);
+  ask(&claim, "mirror", 0);
+  expect_error(RPCNET_CODE_PERMISSION_DENIED, true);
+  assert_int_equal(seen.runs, 3);
+}
+
 TEST_WITH(over_h3_the_node_fills_in_the_caller, begin_certified, teardown) {
   hang_up();
   connect_with(false);
