@@ -390,6 +390,7 @@ void rn_cluster_tick(struct rn_cluster *c, uint64_t now_ns) {
     if (a->due_ns > now_ns)
       continue;
     c->stats.failed += a->purpose != LATE;
+    rn_unmet_ended(c, &a->to, NULL);
     rn_verdict_silence(c, a, false, now_ns);
     /* The list may have changed: start again. The loop ends, because each pass leaves one overdue
      * request fewer. */
@@ -470,7 +471,10 @@ int rn_cluster_heard(struct rn_cluster *c, const struct rn_addr *from, uint64_t 
     rn_msg_ack_alone(c, request, &m); /* our own update tells the sender why */
     return RN_OK;
   }
+  const struct rn_member *known = rn_members_by_id(c->members, m.from);
+  const bool was_suspect = known != NULL && known->state != RN_SWIM_ALIVE;
   struct rn_member *sender = rn_msg_updates(c, &m, from, NULL, now_ns);
+  rn_unmet_asked(c, sender, was_suspect, from, now_ns);
   if (sender != NULL)
     rn_verdict_asked(c, sender, now_ns);
   rn_round_plan(c, now_ns);
@@ -516,6 +520,8 @@ void rn_cluster_answered(struct rn_cluster *c, uint32_t id, const uint8_t *msg, 
       rn_name_refuses_sender(c, &m, &at, a, now_ns) ? NULL : rn_msg_updates(c, &m, &at, a, now_ns);
   if (from != NULL && rn_addr_eq(&from->about->addr, &at))
     rn_members_met(c->members, from);
+  if (a->purpose != HELP)
+    rn_unmet_ended(c, &at, from);
   const bool compares = a->purpose == COMPARE;
   const bool fits = m.type == RN_SWIM_SYNC && from != NULL && from == a->member;
   rn_verdict_answer(c, a, from, now_ns);

@@ -110,10 +110,12 @@ struct rn_cluster_stats {
   uint64_t meets_limit;  /* strangers not pinged: too many in one round */
 };
 
-/* A stranger that keeps sending updates, and was pinged at its own address each time. */
+/* A node that keeps sending requests, and does not answer at its own address. */
 struct rn_cluster_unmet {
   struct rn_addr at, by; /* the address that it advertises, and the one that it sends from */
   uint64_t since_ns, last_ns;
+  char id[RN_MEMBER_ID_MAX + 1]; /* empty: it is a stranger, and was pinged at each request */
+  uint32_t misses;               /* of a member: our requests that it has not answered */
 };
 
 /* A node of another cluster. The texts are printable, and may be cut. */
@@ -196,8 +198,10 @@ const struct rn_members *rn_cluster_members(const struct rn_cluster *c);
 const struct rn_cluster_stats *rn_cluster_stats(const struct rn_cluster *c);
 /* The node that was refused last, if stats.foreign is above 0; valid as long as c. */
 const struct rn_cluster_foreigner *rn_cluster_foreigner(const struct rn_cluster *c);
-/* A stranger that has asked for 5 s, and has not become a member; NULL: none in the last 10 s. */
+/* A node that has asked for 5 s, and has not answered meanwhile; NULL: none in the last 10 s. */
 const struct rn_cluster_unmet *rn_cluster_unmet(const struct rn_cluster *c, uint64_t now_ns);
+/* Whether others keep suspecting this node while none of their requests arrives. */
+bool rn_cluster_is_unreached(const struct rn_cluster *c);
 /* Health score: 0 is healthy, up to RN_HEALTH_MAX (cluster/suspicion.h). */
 uint32_t rn_cluster_health(const struct rn_cluster *c);
 /* Whether this node's first comparison of tables is under way. Once asked, that comparison also

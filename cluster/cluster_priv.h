@@ -130,6 +130,7 @@ struct rn_cluster {
   struct rn_cluster_stats stats;
   struct rn_cluster_foreigner foreigner;
   struct rn_cluster_unmet unmet;
+  uint32_t refuted_unasked; /* suspicions of this node since the last request that has arrived */
 };
 
 /* ---- cluster.c ---- */
@@ -258,3 +259,12 @@ void rn_verdict_hearsay(struct rn_cluster *c, struct rn_member *member, struct r
 void rn_verdict_clear(struct rn_cluster *c, struct rn_member *member);
 /* Sends the last Ping to each suspect whose time is over. */
 void rn_verdict_expire(struct rn_cluster *c, uint64_t now_ns);
+
+/* unmet.c: a stranger has sent a request from `by`, and is pinged at `at`. */
+void rn_unmet_stranger(struct rn_cluster *c, const struct rn_addr *at, const struct rn_addr *by,
+                       uint64_t now_ns);
+/* A request has come from `by`. sender NULL: from no member. was_suspect: before that request. */
+void rn_unmet_asked(struct rn_cluster *c, const struct rn_member *sender, bool was_suspect,
+                    const struct rn_addr *by, uint64_t now_ns);
+/* Our request to an address has ended. from: the member that has answered; NULL: none. */
+void rn_unmet_ended(struct rn_cluster *c, const struct rn_addr *to, const struct rn_member *from);

@@ -288,8 +288,10 @@ static void message_take(struct rn_cluster *c, struct rn_swim_update *u, struct 
   /* Suspicions by published nodes do not count against our health: they lose members by a defect of
    * their own. */
   struct rn_member *by = c->sender;
-  if (changes & RN_MEMBER_REFUTE && u->state != RN_SWIM_ALIVE && by != NULL && rn_cluster_own(by))
+  if (changes & RN_MEMBER_REFUTE && u->state != RN_SWIM_ALIVE && by != NULL && rn_cluster_own(by)) {
     rn_health_bad(&c->health);
+    c->refuted_unasked++;
+  }
   if (changes != 0)
     rn_cluster_changed(c, member, changes);
   /* A request with its sender's own update may come from a node that has ignored ours so far. */

@@ -87,21 +87,6 @@ static bool many_addresses(const struct rn_cluster *c) {
   return n >= RN_CLUSTER_ASKS_MAX / 2;
 }
 
-#define UNMET_NS UINT64_C(5000000000)
-
-/* One stranger is watched at a time, until it has been silent for a while or is a member. */
-static bool is_watching_stranger(const struct rn_cluster *c, uint64_t now_ns) {
-  if (c->unmet.at.family == 0 || now_ns > c->unmet.last_ns + 2 * UNMET_NS)
-    return false;
-  const struct rn_member *member = rn_members_by_addr(c->members, &c->unmet.at);
-  return member == NULL || member->state != RN_SWIM_ALIVE;
-}
-
-const struct rn_cluster_unmet *rn_cluster_unmet(const struct rn_cluster *c, uint64_t now_ns) {
-  const bool for_long = c->unmet.last_ns - c->unmet.since_ns >= UNMET_NS;
-  return for_long && is_watching_stranger(c, now_ns) ? &c->unmet : NULL;
-}
-
 void rn_round_meet(struct rn_cluster *c, const struct rn_addr *at, const struct rn_addr *by,
                    uint64_t now_ns) {
   const bool elsewhere = !rn_addr_same_host(at, by);
@@ -119,10 +104,7 @@ void rn_round_meet(struct rn_cluster *c, const struct rn_addr *at, const struct 
     return;
   }
   c->meets[c->meet_count++] = (struct meet){ .at = *at, .by = *by };
-  if (!is_watching_stranger(c, now_ns))
-    c->unmet = (struct rn_cluster_unmet){ .at = *at, .by = *by, .since_ns = now_ns };
-  if (rn_addr_eq(at, &c->unmet.at))
-    c->unmet.last_ns = now_ns;
+  rn_unmet_stranger(c, at, by, now_ns);
   rn_round_address(c, at, now_ns);
 }
 

@@ -43,6 +43,20 @@ static void add_member(yyjson_mut_doc *doc, yyjson_mut_val *list, const struct r
   rn_status_add_tags(doc, o, &member->about->tags);
 }
 
+/* Adds nothing to a healthy cluster. */
+static void add_unreachable(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_cluster *c) {
+  const struct rn_cluster_unmet *u = rn_cluster_unmet(c, rn_sys_now_ns());
+  if (rn_cluster_is_unreached(c))
+    rn_status_add_addr(doc, r, "unreached_at",
+                       &rn_members_self(rn_cluster_members(c))->about->addr);
+  if (u == NULL)
+    return;
+  yyjson_mut_val *o = yyjson_mut_obj_add_obj(doc, r, "unreachable");
+  yyjson_mut_obj_add_strcpy(doc, o, "id", u->id);
+  rn_status_add_addr(doc, o, "addr", &u->at);
+  rn_status_add_addr(doc, o, "gossips_from", &u->by);
+}
+
 /* If there are more than `most` members, those that are not alive come first. */
 static void add_members(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_cluster *cluster,
                         uint32_t most) {
@@ -54,6 +68,7 @@ static void add_members(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_
   yyjson_mut_obj_add_uint(doc, r, "health", rn_cluster_health(cluster));
   yyjson_mut_obj_add_str(doc, r, "partition", partition_names[p->state]);
   yyjson_mut_obj_add_bool(doc, r, "minority", p->minority);
+  add_unreachable(doc, r, cluster);
   yyjson_mut_val *list = yyjson_mut_obj_add_arr(doc, r, "members");
   for (int alive = all; alive <= 1; alive++)
     for (uint32_t i = 0; i < rn_members_count(m) && yyjson_mut_arr_size(list) < most; i++)

@@ -42,10 +42,15 @@ static void warn_of_unmet(struct rn_cluster_warnings *w, const struct rn_cluster
   char at[RN_ADDR_TEXT_BYTES], by[RN_ADDR_TEXT_BYTES];
   uint64_t held_back;
   if (u != NULL && rn_log_may(&w->unmet_limit, now_ns, EVERY_NS, 1, &held_back))
-    rn_warn(
-        "cluster: a node gossips from %s, but does not answer at %s, which it advertises. So it "
-        "is no member. Let UDP pass to that address, or set cluster.advertise_addr on that node",
-        rn_addr_text(&u->by, by), rn_addr_text(&u->at, at));
+    rn_warn("cluster: a node gossips from %s, but does not answer at %s, which it advertises. So "
+            "%s %s. Let UDP pass to that address, or set cluster.advertise_addr on that node",
+            rn_addr_text(&u->by, by), rn_addr_text(&u->at, at), u->id[0] != '\0' ? u->id : "it",
+            u->id[0] != '\0' ? "gets no calls" : "is no member");
+  if (rn_cluster_is_unreached(c) &&
+      rn_log_may(&w->unreached_limit, now_ns, EVERY_NS, 1, &held_back))
+    rn_warn("cluster: other members do not reach this node at %s, which it advertises. Correct "
+            "cluster.advertise_addr, or let UDP pass to that address",
+            rn_addr_text(&rn_members_self(rn_cluster_members(c))->about->addr, at));
 }
 
 static void warn_of_full_table(struct rn_cluster_warnings *w, const struct rn_members *m,

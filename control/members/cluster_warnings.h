@@ -7,7 +7,7 @@
 
 /* All zeros at first. */
 struct rn_cluster_warnings {
-  struct rn_log_limit twin_limit, foreign_limit, unmet_limit, full_limit;
+  struct rn_log_limit twin_limit, foreign_limit, unmet_limit, unreached_limit, full_limit;
   uint64_t twins_said, foreign_said; /* the cluster's counters at the last warning */
   uint64_t alone_ns; /* since when this node knows no other member; 0: it knows some */
   struct rn_log_limit alone_limit, event_limit;

@@ -1,10 +1,13 @@
 /* control/monitor/health.c */
 #include "control/monitor/health.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "control/apps/apps.h"
+#include "control/config/paths.h"
 #include "sys/clock.h"
 
 static bool shutting_down(char *why, size_t why_bytes) {
@@ -71,6 +74,11 @@ bool rn_health_ready(struct rn_node *n, uint64_t now_ns, char *why, size_t why_b
       snprintf(why, why_bytes, "lcore %u has not responded for %" PRIu64 " ms", i, age_ms);
     return false;
   }
+  const int64_t ends_s = n->certs.verdict.ends_s;
+  if (ends_s != 0 && ends_s < (int64_t)(rn_sys_wall_ns() / RN_NS_PER_S)) {
+    snprintf(why, why_bytes, "the certificate has expired");
+    return false;
+  }
   if (is_finding_workers(n, now_ns)) {
     snprintf(why, why_bytes, "the director is finding its workers");
     return false;
@@ -92,6 +100,29 @@ bool rn_health_serves(struct rn_node *n, uint64_t now_ns, char *why, size_t why_
     return true;
   snprintf(why, why_bytes, "no application serves a method");
   return false;
+}
+
+/* ---- sockets ---- */
+
+bool rn_health_lacks_socket(const struct rn_node *n, char path[RN_HEALTH_PATH_BYTES]) {
+  const char *const names[] = { n->cfg->apps.socket, n->cfg->admin.socket };
+  struct stat st;
+  for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+    rn_socket_path(n->cfg, names[i], path, RN_HEALTH_PATH_BYTES);
+    if (stat(path, &st) != 0 && errno == ENOENT)
+      return true;
+  }
+  return false;
+}
+
+static void warn_of_socket(struct rn_node *n, uint64_t now_ns) {
+  char path[RN_HEALTH_PATH_BYTES];
+  if (now_ns < n->sockets_due_ns || n->stopping)
+    return;
+  const bool lacks = rn_health_lacks_socket(n, path);
+  n->sockets_due_ns = now_ns + (lacks ? 3600 : 1) * RN_NS_PER_S;
+  if (lacks)
+    rn_error("the socket %s was deleted, so no program can connect to it: restart the node", path);
 }
 
 /* ---- READY for rpcnetd ---- */
@@ -125,7 +156,7 @@ static void health_serving(struct rn_node *n) {
 }
 
 static void health_tick(struct rn_node *n, uint64_t now_ns) {
-  (void)now_ns;
+  warn_of_socket(n, now_ns);
   rn_node_settle_ready(n);
 }
 

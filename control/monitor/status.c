@@ -213,12 +213,14 @@ static void add_configuration(yyjson_mut_doc *doc, yyjson_mut_val *result,
 }
 
 static void add_health(yyjson_mut_doc *doc, yyjson_mut_val *result, struct rn_node *n) {
-  char why[128];
+  char why[128], path[RN_HEALTH_PATH_BYTES];
   const bool accepts = rn_health_accepts(n, rn_sys_now_ns(), why, sizeof(why));
   yyjson_mut_val *o = yyjson_mut_obj_add_obj(doc, result, "health");
   yyjson_mut_obj_add_bool(doc, o, "accepts", accepts);
   if (!accepts)
     yyjson_mut_obj_add_strcpy(doc, o, "reason", why);
+  if (rn_health_lacks_socket(n, path))
+    yyjson_mut_obj_add_strcpy(doc, o, "deleted_socket", path);
 }
 
 static void add_plugins(yyjson_mut_doc *doc, yyjson_mut_val *r, const struct rn_config_plugins *p) {

@@ -103,6 +103,7 @@ struct rn_node {
   uint32_t pid;
   uint64_t started_ns;
   bool stopping;
+  uint64_t sockets_due_ns; /* the next look at the files of its sockets */
   bool lacks_address;      /* the port has none that peers could call */
   bool adopted;            /* an earlier control process started the data plane */
   struct rn_parcel parcel; /* from the control process before an upgrade; closed by fini */

@@ -220,9 +220,25 @@ def shows_a_queue(demo: Demo, b: Browser) -> None:
         pictures(b, "queue")
 
 
+def shows_a_director_without_a_worker(demo: Demo, b: Browser) -> None:
+    """Its calls wait, and none of them has a place. Their long name breaks only after its dot."""
+    method = "ImageProcessingService.generateThumbnails"
+    node = demo.add("lonely", cluster={"enabled": True}, director={"enabled": True, "routes": [{"method": method, "tags": {"role": "none"}}]})
+    node.start()
+    b.open(f"http://{node.http}/")
+    wait_for(b, "h1", "No worker")
+    with load(node, method, 2):
+        wait_for(b, "#methods", method)
+        b.look(1280, "light")
+        check(text_of(b, "#places .figure") in ("", "0") and "has no worker" in text_of(b, "#notices"), f"it shows {text_of(b, 'main')}")
+        lines = b.value("[...document.querySelector('#methods td').childNodes].map(n => (r => (r.selectNode(n), r.getClientRects().length))(new Range))")
+        check(max(lines) == 1, f"the parts of the name take {lines} lines")
+        pictures(b, "lonely", [(1280, "light")])
+
+
 CASES = [is_small_and_shows_the_node, figures_equal_those_of_rpcnetctl, fits_each_width_in_both_colours, names_no_client, shows_markup_of_a_peer_as_text,
          does_not_ask_while_hidden, has_no_error_and_asks_only_its_node, its_policy_blocks_other_hosts, tells_of_faults,
-         says_when_the_node_does_not_answer, shows_a_node_without_cluster_or_calls, shows_a_queue]  # fmt: skip
+         says_when_the_node_does_not_answer, shows_a_node_without_cluster_or_calls, shows_a_queue, shows_a_director_without_a_worker]  # fmt: skip
 
 
 def main():

@@ -26,6 +26,7 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "harness"))
+from busy import one_place  # noqa: E402
 from cases import case, command_line, fixture, long_case, main  # noqa: E402
 from nodes import BUILD, PATIENCE_S, check, run, timely, until  # noqa: E402
 
@@ -228,6 +229,56 @@ def programs_upgraded(scene):
     os.replace(shutil.copy(program, f"{program}.new"), program)
     until(lambda: node.ask("status")["restart_due"], PATIENCE_S, "the node notices the new program")
     scene.names_first(node, "upgrade", "a restart is due")
+
+
+# ---- mistakes of a cluster's second day ----
+
+
+@case
+def address_mistyped(scene):
+    """The worker is a member, because cluster.peers lets it in. It refutes each suspicion."""
+    ca = f"{scene.world.certs}/node.crt"
+    member = {"enabled": True, "gossip_interval": "200ms", "probe_timeout": "200ms", "peers": ["dns:localhost"]}
+    director = scene.node(tls={"ca": ca}, cluster=member)
+    good, typo = (scene.node(tls={"ca": ca}, cluster={**member, "seeds": [director.addr], **more}) for more in ({}, {"advertise_addr": "10.88.7.7:8080"}))
+    until(lambda: "unreachable" in director.ask("status")["cluster"], PATIENCE_S, "the director notices")
+    scene.names_first(director, "cluster", "broken", f"gossips from {typo.place.ip4}", "10.88.7.7:8080")
+    scene.names_first(typo, "cluster", "broken", "do not reach this node at 10.88.7.7:8080")
+    check("gets no calls" in director.log() and "do not reach" in typo.log() and "do not reach" not in good.log() + director.log(), "the logs")
+    check("rpcnet.swim" not in director.ctl("members"), "members prints internal tags")
+    typo.stop()
+    typo.configure(cluster={"advertise_addr": typo.addr})
+    typo.start()
+    until(lambda: not any({"unreachable", "unreached_at"} & node.ask("status")["cluster"].keys() for node in (director, good, typo)), PATIENCE_S, "all is well")
+
+
+@case
+def socket_deleted(scene):
+    node = scene.node()
+    os.unlink(path := f"{node.directory}/run/app.sock")
+    scene.names_first(node, "node", "broken", f"{path} was deleted")
+    until(lambda: f"{path} was deleted" in node.log(), PATIENCE_S, "the log names the socket")
+
+
+BURSTS = """
+import concurrent.futures, sys, rpcnet
+with rpcnet.Client(sys.argv[1], ca=sys.argv[2]) as client, concurrent.futures.ThreadPoolExecutor(8) as pool:
+    while True:
+        for callers in 8, *[1] * 24:
+            list(pool.map(lambda _: client.call("job"), range(callers)))
+"""
+
+
+@long_case
+def bursts_wait(scene):
+    """Most calls do not wait, so the queue is a small part of the mean."""
+    director = scene.node(cluster={"enabled": True}, director={"enabled": True, "routes": [{"method": "job", "tags": {"role": "worker"}}]})
+    worker = scene.node(cluster={"enabled": True, "seeds": [director.addr], "tags": {"role": "worker"}})
+    scene.undo.enter_context(one_place(worker, "job", 0.03))
+    scene.background(sys.executable, "-c", BURSTS, director.addr, f"{scene.world.certs}/node.crt")
+    until(lambda: director.total("forward", "calls") > 50, PATIENCE_S, "calls arrive")
+    said = " ".join(finding["found"] for finding in scene.doctor(director) if finding["name"] == "latency")
+    check("queue" in said and "slowly" not in said, said)
 
 
 # ---- no fault ----

@@ -67,7 +67,8 @@ static int ctl_dial(const char *path, uint32_t timeout_s) {
     return fd;
   bool absent = errno == ENOENT || errno == ECONNREFUSED;
   rn_ctl_fail(path, absent ? "no node is running here; start one (systemctl start rpcnet, or "
-                             "rpcnetd --dev), or name its socket with --socket"
+                             "rpcnetd --dev), or name its socket with --socket. A node whose "
+                             "socket was deleted needs a restart"
                            : strerror(errno));
   close(fd);
   return -1;

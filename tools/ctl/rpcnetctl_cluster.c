@@ -22,11 +22,18 @@ static uint64_t cluster_number(yyjson_val *obj, const char *key) {
 
 /* ---- members ---- */
 
-static void print_tags(FILE *out, yyjson_val *tags) {
-  size_t i, n;
+/* Most of the nodes' own tags are hashes, which only --json shows. */
+static bool is_internal(const char *key) {
+  return strncmp(key, "rpcnet.", strlen("rpcnet.")) == 0 && strcmp(key, "rpcnet.cluster") != 0 &&
+         strcmp(key, "rpcnet.drain") != 0;
+}
+
+static void print_tags(FILE *out, yyjson_val *tags, bool with_internal) {
+  size_t i, n, shown = 0;
   yyjson_val *key, *value;
   yyjson_obj_foreach(tags, i, n, key, value) {
-    fprintf(out, "%s%s=%s", i > 0 ? " " : "", yyjson_get_str(key), yyjson_get_str(value));
+    if (with_internal || !is_internal(yyjson_get_str(key)))
+      fprintf(out, "%s%s=%s", shown++ > 0 ? " " : "", yyjson_get_str(key), yyjson_get_str(value));
   }
 }
 
@@ -42,7 +49,7 @@ static void print_members(FILE *out, yyjson_val *r) {
     const bool self = strcmp(text(m, "id"), text(r, "self")) == 0;
     fprintf(out, "%c %-32s %-24s %-8s %6.0f s  ", self ? '*' : ' ', text(m, "id"), text(m, "addr"),
             text(m, "state"), yyjson_get_num(yyjson_obj_get(m, "since_seconds")));
-    print_tags(out, yyjson_obj_get(m, "tags"));
+    print_tags(out, yyjson_obj_get(m, "tags"), false);
     fprintf(out, "\n");
   }
 }
@@ -61,7 +68,7 @@ static void print_routes(FILE *out, yyjson_val *routes) {
   fprintf(out, "  %-32s %7s  %s\n", "route", "workers", "their tags");
   yyjson_arr_foreach(routes, i, n, route) {
     fprintf(out, "  %-32s %7" PRIu64 "  ", text(route, "route"), cluster_number(route, "workers"));
-    print_tags(out, yyjson_obj_get(route, "tags"));
+    print_tags(out, yyjson_obj_get(route, "tags"), true);
     fprintf(out, "\n");
   }
   fprintf(out, "\n");
@@ -104,7 +111,7 @@ static void print_workers(FILE *out, yyjson_val *r) {
   yyjson_val *w;
   print_routes(out, yyjson_obj_get(r, "routes"));
   fprintf(out, "%s, %s, workers with ", text(r, "route"), text(r, "strategy"));
-  print_tags(out, yyjson_obj_get(r, "tags"));
+  print_tags(out, yyjson_obj_get(r, "tags"), true);
   fprintf(out, "\n\n");
   if (yyjson_arr_size(yyjson_obj_get(r, "workers")) == 0)
     fprintf(out, "  no worker: %s\n", text(r, "no_worker"));

@@ -37,7 +37,8 @@ function make(name, classes, ...children) {
 
 const figure = ([number, unit]) => [number, unit && make('small', '', ' ' + unit)];
 const state = (word, level) => make('span', 'state ' + level, word);
-const named = (name, more) => [name + ' ', more ? make('small', '', more) : ''];
+// A long name breaks between its words.
+const named = (name, more) => [...String(name).split(/(?<=[._/])/).flatMap(part => [part, make('wbr')]), ' ', more ? make('small', '', more) : ''];
 
 // Changes only the nodes that differ, so that a reader's selection of text survives.
 function show(parent, nodes, keep = 0) {
@@ -98,6 +99,8 @@ function tile(id, now, level, about, value, scale) {
 
 // ---- the parts of the page ----
 
+const sum = (rows, key) => rows.reduce((n, row) => n + row[key], 0);
+const lacksWorker = s => s.director && !s.workers.length;
 const certificateLeft = s => s.certificate.not_after_unix_s - s.sampled_unix_ms / 1000;
 
 function showHeader(s) {
@@ -113,7 +116,7 @@ function showHeader(s) {
   $('node').textContent = s.node;
   $('version').textContent = s.version;
   show($('facts'), facts.map(([name, text]) => make('div', '', make('dt', '', name), make('dd', '', text))));
-  showState(...s.health.accepts ? ['Serving', 'good'] : ['Not accepting', 'warn']);
+  showState(...!s.health.accepts ? ['Not accepting', 'warn'] : lacksWorker(s) ? ['No worker', 'bad'] : ['Serving', 'good']);
 }
 
 function showState(word, level) {
@@ -123,10 +126,14 @@ function showState(word, level) {
 }
 
 function showNotices(s) {
-  const left = certificateLeft(s), waiting = s.configuration.waiting;
+  const left = certificateLeft(s), waiting = s.configuration.waiting, lost = s.cluster?.unreachable;
   const notices = [
     [!s.health.accepts, 'warn', 'The node takes no new clients:', `${s.health.reason}.`],
     [s.health.accepts && s.port.state !== 'up', 'bad', `The port is ${s.port.state}.`, 'Run rpcnetctl port check.'],
+    [s.health.accepts && lacksWorker(s), 'bad', 'This director has no worker.', 'Its calls wait or fail. Run rpcnetctl workers.'],
+    [s.health.deleted_socket, 'bad', 'A socket was deleted:', `${s.health.deleted_socket}. Restart the node.`],
+    [s.cluster?.unreached_at, 'bad', 'Other members do not reach this node', `at ${s.cluster?.unreached_at}, which it advertises.`],
+    [lost, 'bad', `${lost?.id || 'A node'} does not answer`, `at ${lost?.addr}, which it advertises. It gossips from ${lost?.gossips_from}.`],
     [s.cluster?.partition === 'partitioned', 'bad', 'The cluster is partitioned.',
      `This node is on the ${s.cluster?.minority ? 'smaller' : 'larger'} side.`],
     [left < 21 * DAY_S, left < 3 * DAY_S ? 'bad' : 'warn',
@@ -139,9 +146,17 @@ function showNotices(s) {
     .map(([, level, what, more]) => make('p', 'notice ' + level, make('b', '', what), ' ' + more)));
 }
 
+// The node's own methods, such as the stream that each gateway keeps open, hold no place.
+function running(s) {
+  if (s.calls.places) return s.calls.places_used;
+  if (s.director) return sum(s.workers, 'in_flight');
+  const served = s.methods.filter(m => !m.name.startsWith('rpcnet.'));
+  return Math.max(0, sum(served, 'in_flight') - sum(served, 'waiting'));
+}
+
 function showCalls(s) {
-  const c = s.calls, sum = (rows, key) => rows.reduce((n, row) => n + row[key], 0);
-  if (samples.at(-1)?.at !== s.sampled_unix_ms) samples.push({at: s.sampled_unix_ms, ...c});
+  const c = s.calls;
+  if (samples.at(-1)?.at !== s.sampled_unix_ms) samples.push({at: s.sampled_unix_ms, ...c, running: running(s)});
   samples = samples.filter(h => h.at <= s.sampled_unix_ms && s.sampled_unix_ms - h.at <= HISTORY_MS);
   tile('rate', count(c.per_s), '', [`${words(count(sum(s.methods, 'calls')))} since the start`],
        h => h.per_s, v => words(count(v)));
@@ -180,11 +195,10 @@ function showQueues(s) {
   $('queue').hidden = !queued.length && !c.places;
   if ($('queue').hidden) return;
   const counted = v => words(count(v)), refusing = r => r.refused_per_s ? 'bad' : '';
-  const used = h => c.places ? h.places_used : Math.max(0, h.in_flight - h.waiting);
   tile('waiting', count(c.waiting), c.waiting ? 'warn' : '', [`${counted(c.waited)} have waited`], h => h.waiting, counted);
   tile('wait', time(c.wait_us), '', ['of waits that ended'], h => h.wait_us, v => words(time(v)));
-  tile('places', count(used(c)), '', [c.places ? `of ${counted(c.places)}` : s.director ? 'at the workers' : 'none declared'],
-       used, counted);
+  tile('places', count(running(s)), '', [c.places ? `of ${counted(c.places)}` : s.director ? 'at the workers' : 'none declared'],
+       h => h.running, counted);
   tile('refused', count(c.refused_per_s), refusing(c), [`${counted(c.refused)} since the start`], h => h.refused_per_s, counted);
   table('queues', 'Calls that wait for a place', [
     ['Method', 'text', m => named(m.name)],

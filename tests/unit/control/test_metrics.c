@@ -440,6 +440,16 @@ static void a_node_that_does_not_serve_is_not_ready(void **state) {
   assert_string_equal(why, "the data plane is not running");
 }
 
+static void a_node_whose_certificate_has_expired_is_not_ready(void **state) {
+  (void)state;
+  fake_node_publish(&f, 1);
+  f.node.certs.verdict.ends_s = INT32_MAX;
+  assert_true(ready_at(1));
+  f.node.certs.verdict.ends_s = 1;
+  assert_false(ready_at(1));
+  assert_string_equal(why, "the certificate has expired");
+}
+
 static bool published_and_ready_at(uint64_t s) {
   fake_node_publish(&f, s * RN_NS_PER_S);
   return ready_at(s * RN_NS_PER_S);
@@ -504,6 +514,7 @@ int main(void) {
     TEST(a_node_is_ready_while_all_lcores_publish),
     TEST(a_node_is_not_ready_before_each_lcore_has_published),
     TEST(a_node_that_does_not_serve_is_not_ready),
+    TEST(a_node_whose_certificate_has_expired_is_not_ready),
     TEST(a_new_director_is_ready_when_it_knows_its_workers),
     TEST(a_node_that_drains_is_ready_but_accepts_nothing),
   };

@@ -15,6 +15,25 @@ static bool is_split(yyjson_val *cluster, struct rn_finding *f) {
   return true;
 }
 
+static bool has_wrong_address(yyjson_val *cluster, struct rn_finding *f) {
+  yyjson_val *other = yyjson_obj_get(cluster, "unreachable");
+  const char *own = rn_json_text(cluster, "unreached_at"), *id = rn_json_text(other, "id");
+  if (own[0] != '\0')
+    rn_found(f, RN_CHECK_BROKEN, "other members do not reach this node at %s, which it advertises",
+             own);
+  else if (other != NULL)
+    rn_found(f, RN_CHECK_BROKEN,
+             "%s gossips from %s, but does not answer at %s, which it advertises",
+             id[0] != '\0' ? id : "a node", rn_json_text(other, "gossips_from"),
+             rn_json_text(other, "addr"));
+  else
+    return false;
+  rn_wanted(f, "the right address in cluster.advertise_addr of that node, and UDP that passes to "
+               "it. For a folder of rpcnet-cluster, give that address and install it again");
+  rn_command(f, "rpcnetctl members");
+  return true;
+}
+
 /* Every director has a route for get_worker, even if no client uses it. */
 static bool has_empty_route(const struct rn_span *s, struct rn_finding *f) {
   yyjson_val *routes = yyjson_obj_get(rn_doctor_result(s->last, RN_DOCTOR_ROUTES), "routes"), *r;
@@ -80,8 +99,8 @@ void rn_doctor_cluster(const struct rn_span *s, struct rn_finding *f) {
     rn_found(f, RN_CHECK_FINE, "the node is in no cluster");
     return;
   }
-  if (is_split(cluster, f) || has_empty_route(s, f) || has_lost_member(cluster, f) ||
-      is_alone(s, cluster, f))
+  if (has_wrong_address(cluster, f) || is_split(cluster, f) || has_empty_route(s, f) ||
+      has_lost_member(cluster, f) || is_alone(s, cluster, f))
     return;
   if (health > 0 && s->seconds > 0) {
     rn_found(f, RN_CHECK_NOTE,

@@ -39,7 +39,24 @@ static double stage_share(const struct rn_span *s, const char *method, const cha
   return total_ns > 0 ? stage_ns / total_ns : -1;
 }
 
-static void explain_own(const struct rn_span *s, struct rn_finding *f, const char *name) {
+/* Whether waits in the queue are a large part of the slowest calls, even if most calls do not wait.
+ * The longest waits are taken to be three times their mean. */
+static bool explain_waits(const struct rn_span *s, struct rn_finding *f, const char *name,
+                          double unexplained_ms) {
+  const double waited = rn_span_row_growth(s, "methods", name, "waited");
+  const double calls = rn_span_row_growth(s, "methods", name, "calls");
+  const double wait_ms = 1e3 * rn_span_row_growth(s, "methods", name, "wait_seconds");
+  if (waited <= calls / 100 || 3 * wait_ms < waited * unexplained_ms / 2)
+    return false;
+  rn_found_more(f, ", and %.0f of its %.0f calls waited in the queue, for %.1f ms on average",
+                waited, calls, wait_ms / waited);
+  rn_wanted(f, "more workers or a higher concurrency for %s, or smaller bursts of calls", name);
+  rn_command(f, "rpcnetctl doctor queue");
+  return true;
+}
+
+static void explain_own(const struct rn_span *s, struct rn_finding *f, const char *name,
+                        double p99_ms) {
   const double handler = stage_share(s, name, "handler");
   if (handler >= 0.5) {
     rn_found_more(f, ", and %.0f %% of that in its handler", 100 * handler);
@@ -51,7 +68,7 @@ static void explain_own(const struct rn_span *s, struct rn_finding *f, const cha
     rn_found_more(f, ", and an lcore is saturated");
     rn_wanted(f, "more lcores (lcores.count), or more nodes");
     rn_command(f, "rpcnetctl doctor throughput");
-  } else {
+  } else if (!explain_waits(s, f, name, p99_ms)) {
     rn_found_more(f, "%s", handler < 0 ? "" : ", mostly outside its handler");
     rn_command(f, handler < 0 ? "rpcnetctl trace" : "rpcnetctl turns");
   }
@@ -68,7 +85,8 @@ static double slowest_worker_ms(const struct rn_span *s) {
   return most_us / 1e3;
 }
 
-static void explain_forwarded(const struct rn_span *s, struct rn_finding *f, double p99_ms) {
+static void explain_forwarded(const struct rn_span *s, struct rn_finding *f, const char *name,
+                              double p99_ms) {
   static const enum rn_doctor_check causes[] = { RN_DOCTOR_pool, RN_DOCTOR_pinning,
                                                  RN_DOCTOR_workers, RN_DOCTOR_frames };
   for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++) {
@@ -82,7 +100,7 @@ static void explain_forwarded(const struct rn_span *s, struct rn_finding *f, dou
     rn_found_more(f, ", and all its workers are that slow");
     rn_wanted(f, "a faster method, or more workers: run the command on a worker");
     rn_command(f, "rpcnetctl doctor");
-  } else {
+  } else if (!explain_waits(s, f, name, p99_ms - worker_ms)) {
     rn_found_more(f, ", but p99 of the workers is %.1f ms: clients send or read slowly", worker_ms);
     rn_command(f, "rpcnetctl connections");
   }
@@ -132,7 +150,7 @@ void rn_doctor_latency(const struct rn_span *s, struct rn_finding *f) {
           rn_span_row_growth(s, "methods", name, "seconds"))
     rn_span_blame(s, f, RN_DOCTOR_queue);
   else if (rn_json_is(method, "kind", "forwarded"))
-    explain_forwarded(s, f, p99_ms_of(s, method));
+    explain_forwarded(s, f, name, p99_ms_of(s, method));
   else
-    explain_own(s, f, name);
+    explain_own(s, f, name, p99_ms_of(s, method));
 }

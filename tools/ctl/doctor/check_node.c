@@ -22,6 +22,11 @@ void rn_doctor_node(const struct rn_span *s, struct rn_finding *f) {
   } else if (!yyjson_get_bool(yyjson_obj_get(health, "accepts"))) {
     rn_found(f, RN_CHECK_BROKEN, "the node takes no new clients: %s",
              rn_json_text(health, "reason"));
+  } else if (yyjson_obj_get(health, "deleted_socket") != NULL) {
+    rn_found(f, RN_CHECK_BROKEN, "the socket %s was deleted, so no service can attach",
+             rn_json_text(health, "deleted_socket"));
+    rn_command(f, "systemctl restart rpcnet");
+    return;
   } else {
     rn_found(f, RN_CHECK_FINE, "%s takes clients", rn_json_text(status, "node"));
     return;
