@@ -14,7 +14,7 @@ rpcnet_call = executable('rpcnet-call', 'call/rpcnet_call.c', 'call/catalog.c', 
 install_data('certs', rename: 'rpcnet-certs', install_dir: get_option('bindir'), install_mode: 'rwxr-xr-x', install_tag: 'setup')
 
 install_data('cluster', rename: 'rpcnet-cluster', install_dir: get_option('bindir'), install_mode: 'rwxr-xr-x', install_tag: 'setup')
-install_data('lib/cluster-install', install_dir: get_option('libexecdir') / 'rpcnet', install_mode: 'rwxr-xr-x', install_tag: 'setup')
+install_data('lib/await-service', 'lib/cluster-install', install_dir: get_option('libexecdir') / 'rpcnet', install_mode: 'rwxr-xr-x', install_tag: 'setup')
 install_subdir('../share/balancer', install_dir: get_option('datadir') / 'rpcnet', install_tag: 'setup')
 install_data('monitoring/dashboard.json', 'monitoring/rpcnet.rules.yml', install_dir: get_option('datadir') / 'rpcnet', install_tag: 'monitoring')
 

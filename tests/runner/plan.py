@@ -172,6 +172,8 @@ SYSTEM = [
     system("processes.sh", 40),
     system("python_examples.py", 10, "build/clang"),
     system("python_package.py", 30, "build/clang"),
+    system("python_values.py", 12, "build/clang"),
+    system("python_values.py --newest", 12, "build/clang"),
     system("random_routes.py", 10),
     system("released.py", 15, "build/clang"),
     system("reload.py", 70),
@@ -226,6 +228,7 @@ INTEROP = [
 # These run one at a time, the stalest first (passes.py).
 LONG_PROGRAMS = [
     "tests/package/production.sh",
+    "tests/package/second_day.sh",
     *(f"tests/guest/{name}.sh" for name in ("nic", "xstats", "bond", "no_iommu", "numa", "shared", "interfaces", "container", "line_rate")),
     *(f"tests/arm64/{name}.sh" for name in ("units", "client", "node")),
     "tests/package/dev.sh",
@@ -239,6 +242,9 @@ LONG_PROGRAMS = [
     "tests/system/hardened.py --long node_at_o2 crate",
     "tests/system/pinning.py --long",
     "tests/system/python_package.py --long",
+    "tests/system/cluster_folders.py --long",
+    "tests/system/python_values.py --long",
+    "tests/system/python_values.py --long --newest",
     "tests/system/grpc_interop.py",
     "tests/system/attach_kserve.py",
     "tests/system/embeddings.py",

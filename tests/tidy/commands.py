@@ -7,7 +7,7 @@ PROGRAMS = {"rpcnetd": "control/supervisor/rpcnetd.c control/supervisor/dev.c", 
             "rpcnet-call": "tools/call/options.c", "rpcnet-gateway": "gateway/options.c", "rpcnet-attach": "attach/options.c"}
 # Programs of others. Their options are not checked.
 OTHERS = set("""apt apt-get bash buf cargo cat cc cd chown clang-format coredumpctl cp curl dmesg docker dpkg dpkg-buildpackage dpkg-source echo git grep grpcurl kill kubectl ls meson ninja nstat openssl perf pgrep pmap
-                ln mkdir mv pip pkg-config pytest python3 scp sed sleep sort source ssh sysctl systemctl systemd-sysusers tail tar umask valgrind jobs wait""".split())
+                break for rm test ln mkdir mv pip pkg-config pytest python3 scp sed sleep sort source ssh sysctl systemctl systemd-sysusers tail tar umask valgrind jobs wait""".split())
 ALWAYS = {"--help", "-h", "--version", "--usage", "-V", "-?"}
 OURS = re.compile(r"(rpcnet(d|ctl|-bench|-call)|\.ci/\w+|(tools|bench|tests|build)/\S+)$")
 
@@ -29,7 +29,7 @@ class Commands:
 
     def objections(self, words):
         program, args = words[0], words[1:]
-        program = re.sub(r"^(rpcnet-\*|/opt/\w+)/bin/", "", program)  # of an archive, or of a virtual environment
+        program = re.sub(r"^(rpcnet-\*|release|/opt/\w+)/bin/", "", program)  # of an archive, or of a virtual environment
         if program == "docker":
             yield from self.in_a_container(args)
         elif program == "rpcnetctl":

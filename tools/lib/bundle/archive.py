@@ -36,7 +36,7 @@ def add_programs(build: Build, prefix: Path, top: Path) -> list[Path]:
             if library not in sources and not library.exists():
                 sources[library] = ours.get(name) or elf.of_system(name)
                 taken += [] if name in ours else [sources[library]]
-    for script in "bin/rpcnet-certs", "bin/rpcnet-cluster", "libexec/rpcnet/cluster-install":
+    for script in "bin/rpcnet-certs", "bin/rpcnet-cluster", "libexec/rpcnet/await-service", "libexec/rpcnet/cluster-install":
         shutil.copy(prefix / script, top / script)
     return taken
 
@@ -64,7 +64,8 @@ def add_sdk(build: Build, prefix: Path, top: Path) -> None:
 def add_setup(etc: Path) -> None:
     """Adds the files of the Debian package that belong into /etc, in a form that systemd 249 reads."""
     debian = ROOT / "debian"
-    for_units = {"/usr/bin/rpcnet": f"{HOME}/bin/rpcnet", "^Documentation=.*": f"Documentation=file:{HOME}/share/doc/rpcnet/docs/index.md",
+    for_units = {"/usr/bin/rpcnet": f"{HOME}/bin/rpcnet", "/usr/libexec/": f"{HOME}/libexec/",
+                 "^Documentation=.*": f"Documentation=file:{HOME}/share/doc/rpcnet/docs/index.md",
                  " The pause grows.*": "", "^RestartSteps=.*\nRestartMaxDelaySec=.*": "RestartSec=1"}
     for source in (*debian.glob("*.service"), *debian.glob("*.socket")):
         edit(source, etc / "systemd/system" / source.name, for_units)
