@@ -20,20 +20,13 @@ from rpcnet import hints, json_text
 _SCALARS = (str, int, float, bytes, type(None))
 
 
-def _substituted(hint: Any, variables: Mapping[Any, Any]) -> Any:
-    if isinstance(hint, typing.TypeVar):
-        return variables.get(hint, Any)
-    parameters = getattr(hint, "__parameters__", ()) if typing.get_origin(hint) is not None or hints.is_pydantic(hint) else ()
-    return hint[tuple(variables.get(one, Any) for one in parameters)] if variables and parameters else hint
-
-
 def _variables(hint: Any) -> dict[Any, Any]:
     """Returns the types that a generic class and its bases were given."""
     cls = typing.get_origin(hint) or hint
     found = dict(zip(getattr(cls, "__parameters__", ()) or (), typing.get_args(hint), strict=False))
     for base in getattr(cls, "__orig_bases__", ()):
         if typing.get_origin(base) is not typing.Generic and isinstance(typing.get_origin(base) or base, type):
-            found = _variables(_substituted(base, found)) | found
+            found = _variables(hints.substituted(base, found)) | found
     return found
 
 
@@ -45,6 +38,12 @@ def _keys(cls: Any) -> dict[str, str]:
     aliases = {name: field.serialization_alias for name, field in fields.items() if not field.exclude}
     aliases |= {name: field.info.alias for name, field in cls.__pydantic_decorators__.computed_fields.items()}
     return {key: name for name, alias in aliases.items() for key in (name, alias or name)}
+
+
+def _computed(cls: Any) -> dict[str, Any]:
+    """Returns the annotations of a class's computed fields."""
+    found = getattr(getattr(cls, "__pydantic_decorators__", None), "computed_fields", {})
+    return {name: getattr(field.func, "__annotations__", {}).get("return", Any) for name, field in found.items()}
 
 
 def _member(value: Any, name: str) -> Any:
@@ -67,7 +66,7 @@ class Declared:
     def _members(self) -> list[Any]:
         try:
             return list(hints.alternatives(self._hint, self._names))
-        except NameError:
+        except Exception:  # an annotation may be any expression
             return []
 
     @functools.cached_property
@@ -95,7 +94,7 @@ class Declared:
         return self._inside(collections.abc.Mapping)
 
     @functools.cached_property
-    def _has_records(self) -> bool:
+    def has_records(self) -> bool:
         seen, left = {self}, [self]
         while left:
             if (one := left.pop())._records:
@@ -106,12 +105,13 @@ class Declared:
 
     def _field_hints(self, member: Any) -> dict[str, Any]:
         variables = _variables(member)
-        return {name: _substituted(hint, variables) for name, hint in hints.fields_of(typing.get_origin(member) or member, self._names).items()}
+        cls = typing.get_origin(member) or member
+        return {name: hints.substituted(hint, variables) for name, hint in (hints.fields_of(cls, self._names) | _computed(cls)).items()}
 
     def _fields(self, member: Any) -> dict[str, Declared]:
         """Returns those fields of a record that contain further records."""
         if id(member) not in self._field_cache:
-            self._field_cache[id(member)] = {name: inner for name, hint in self._field_hints(member).items() if (inner := self._of(hint))._has_records}
+            self._field_cache[id(member)] = {name: inner for name, hint in self._field_hints(member).items() if (inner := self._of(hint)).has_records}
         return self._field_cache[id(member)]
 
     def _any_of(self, choices: Iterable[Declared]) -> Declared:
@@ -126,7 +126,7 @@ class Declared:
 
     def only(self, sent: Any, value: Any, dropped: list[str] | None = None) -> Any:
         """Returns `sent` without undeclared fields, whose keys are added to `dropped`. sent: the value itself, or what pydantic has made of it."""
-        if isinstance(sent, _SCALARS) or not self._has_records:
+        if isinstance(sent, _SCALARS) or not self.has_records:
             return sent
         for base in type(value).__mro__:
             for cls, member in self._records:
@@ -140,7 +140,9 @@ class Declared:
             return self._object(sent, value, dropped)
         if not self._arrays:
             return [self.only(item, None, dropped) for item in sent] if self._records and not self._has_root else sent
-        values = value if isinstance(value, collections.abc.Collection) and len(value) == len(sent) else [None] * len(sent)
+        values = value if isinstance(value, collections.abc.Collection) else [None] * len(sent)  # an iterator is used up
+        if len(values) != len(sent):  # a serializer of the user has made it
+            return sent
         if all(len(array) == 1 for array in self._arrays):
             inner = self._any_of(array[0] for array in self._arrays)
             return [inner.only(item, given, dropped) for item, given in zip(sent, values, strict=True)]
@@ -180,11 +182,17 @@ class Declared:
             return {key: inner.only(item, given, dropped) for (key, item), given in zip(sent.items(), values, strict=True)}
         if not self._records:
             return sent
-        cls, member = max(self._records, key=lambda record: (len(sent.keys() & _keys(record[0])), -len(_keys(record[0]))))
+        cls, member = self._records[0] if len(self._records) == 1 else max(self._records, key=lambda record: self._likeness(sent, *record))
         if hints.is_pydantic(cls) and value is not None and dropped is None:
             model = self._validated(value)
             return self.only(json_text.plain(model), model)
-        return self._kept(sent, value, cls, self._fields(member), sent.keys() - _keys(cls), dropped)
+        others = (sent.keys() & value.keys() if isinstance(value, Mapping) else sent.keys()) - _keys(cls).keys()  # any other key is an alias
+        return self._kept(sent, value, cls, self._fields(member), others, dropped)
+
+    def _likeness(self, sent: dict[Any, Any], cls: Any, member: Any) -> tuple[bool, int, int]:
+        """Ranks the records of a union: first by their tags, and then by their keys."""
+        tags = {name: typing.get_args(hint) for name, hint in self._field_hints(member).items() if typing.get_origin(hint) is typing.Literal}
+        return all(sent[name] in tags[name] for name in tags.keys() & sent.keys()), len(sent.keys() & _keys(cls)), -len(_keys(cls))
 
     def _validated(self, value: Any) -> Any:
         """Returns the value as the first model that it fits with most of its fields, so that it gets aliases and defaults, and hides secrets."""

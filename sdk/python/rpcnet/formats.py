@@ -85,10 +85,14 @@ def _may_convert_itself(function: Callable[..., Any], takes: Takes) -> bool:
     return takes is not None or (first is not None and first.kind is not first.VAR_POSITIONAL)
 
 
-def _typed(reader: models.Reader, data: bytes) -> Any:
-    """pydantic alone would let NaN and infinity pass."""
-    reader.screen(from_json(data, is_request=True), len(data))
-    return reader.read(data.removeprefix(codecs.BOM_UTF8), json_text.has_huge_integer(data))
+def _typed(reader: models.Reader, as_they_are: tuple[type, ...], data: bytes) -> Any:
+    """pydantic alone would let NaN and infinity pass. as_they_are: the classes of which the annotation allows every value."""
+    value, has_huge_integer = from_json(data, is_request=True), json_text.has_huge_integer(data)
+    if type(value) in as_they_are and not has_huge_integer:
+        return value
+    reader.screen(value, len(data))
+    del value
+    return reader.read(data.removeprefix(codecs.BOM_UTF8), has_huge_integer)
 
 
 def _has_model(value: Any) -> bool:
@@ -124,8 +128,8 @@ class Formats:
             return
         self.decode, self.is_settled = self.decode or self._plain_decoder(), True
 
-    def _reading(self, hint: Any) -> Callable[[bytes], Any]:
-        return functools.partial(_typed, models.Reader(self._name, hint, self._request.names))
+    def _reading(self, hint: Any, as_they_are: tuple[type, ...] = ()) -> Callable[[bytes], Any]:
+        return functools.partial(_typed, models.Reader(self._name, hint, self._request.names), as_they_are)
 
     def _typed_decoder(self, is_last: bool) -> Callable[[bytes], Any] | None:
         takes, request = self._takes, self._request
@@ -144,7 +148,7 @@ class Formats:
         if takes is None and request.admitted((bytes,)):
             return None
         try:
-            return self._reading(hint or record) if hint or record else None
+            return self._reading(hint or record, hints.bare_scalars(hint or record)) if hint or record else None
         except TypeError as why:
             if hint is not None:
                 raise
@@ -197,7 +201,7 @@ class Formats:
         classes = [cls for cls in self._result.classes() if issubclass(cls, _ONLY_JSON) and not issubclass(cls, _DATA)]
         if not classes:
             return None
-        return functools.partial(_bytes_or, _empty_or_json if self._result.admitted(_DATA) else to_json)
+        return functools.partial(_bytes_or, _empty_or_json) if self._result.admitted(_DATA) else _json_or_array
 
     def _not_knowing(self, why: NameError, is_json: bool) -> Callable[[Any], Any] | None:
         log_it = functools.partial(self._warn_once, f"results are sent unchecked and with all their fields, because in their annotation {why}")
@@ -242,18 +246,21 @@ class Formats:
             except TypeError:
                 if self._is_typed and self._result.with_models(hints.is_pydantic) is not None:
                     raise
-        elif (hint := self._result.with_models(hints.is_record)) is None:
-            return None
-        declared = Declared(hint, self._result.names)
-        return lambda value: to_json(declared.only(value, value))
+        declared = Declared(self._result.whole(), self._result.names)
+        return (lambda value: to_json(declared.only(value, value))) if declared.has_records else None
 
     def _written(self, hint: Any) -> Callable[[Any], bytes]:
-        write, declared = models.writer(self._name, hint, self._result.names, json_text.plain), Declared(hint, self._result.names)
-        return lambda value: to_json(declared.only(*write(value)))
+        write = models.writer(self._name, hint, self._result.names, json_text.plain, Declared(hint, self._result.names).only)
+        return lambda value: to_json(write(value))
 
 
 def _json_or_bytes(encode: Callable[[Any], bytes], value: Any) -> Any:
     return value if isinstance(value, bytes | bytearray) else encode(value)
+
+
+def _json_or_array(value: Any) -> Any:
+    """A number of numpy has bytes too."""
+    return to_json(value) if getattr(value, "ndim", None) == 0 else _bytes_or(to_json, value)
 
 
 def _empty_or_json(value: Any) -> bytes:

@@ -37,6 +37,20 @@ def _evaluated(hint: Any, names: Mapping[str, Any]) -> Any:
     return hint
 
 
+def substituted(hint: Any, variables: Mapping[Any, Any]) -> Any:
+    """Returns an annotation with the types that its type variables stand for."""
+    if isinstance(hint, typing.TypeVar):
+        return variables.get(hint, Any)
+    parameters = getattr(hint, "__parameters__", ()) if typing.get_origin(hint) is not None or is_pydantic(hint) else ()
+    return hint[tuple(variables.get(one, Any) for one in parameters)] if variables and parameters else hint
+
+
+def bare_scalars(hint: Any) -> tuple[type, ...]:
+    """Returns the scalars of JSON that a union allows without any condition."""
+    members = typing.get_args(hint) if typing.get_origin(hint) in (typing.Union, types.UnionType) else ()
+    return tuple(cls for cls in (str, bool, int, float) if cls in members or (cls is int and float in members))
+
+
 def alternatives(hint: Any, names: Mapping[str, Any]) -> Iterator[Any]:
     """Yields the members of a union, without their quotes, aliases and wrappers."""
     hint = _evaluated(hint, names)
@@ -45,6 +59,8 @@ def alternatives(hint: Any, names: Mapping[str, Any]) -> Iterator[Any]:
         arguments = (hint.__supertype__,)
     elif type(hint).__name__ == "TypeAliasType":
         arguments = (hint.__value__,)
+    elif type(origin).__name__ == "TypeAliasType":
+        arguments = (substituted(hint.__value__, dict(zip(hint.__type_params__, arguments, strict=False))),)
     elif origin is typing.Annotated:
         arguments = arguments[:1]
     elif origin is typing.Literal:
@@ -147,6 +163,15 @@ class Hint:
             return [cls for hint in self._alternatives() if isinstance(cls := typing.get_origin(hint) or hint, type)]
         except Exception:
             return []
+
+    def whole(self) -> Any:
+        """Returns the annotation, or Any if it cannot be read."""
+        try:
+            return _evaluated(_union(self._members()), self.names)
+        except NameError:
+            raise
+        except Exception:
+            return Any
 
     def with_models(self, test: Callable[[Any], bool] = is_model) -> Any:
         """Returns the annotation if it names such a class, else None. The exceptions that a batch may return are left out."""

@@ -127,14 +127,31 @@ class Reader:
             raise _told(why) from None
 
 
-def writer(method: str, hint: Any, names: Mapping[str, Any], fallback: Callable[[Any], Any]) -> Callable[[Any], tuple[Any, Any]]:
-    """Returns a function that checks a result, and returns it both as plain values and as it was checked. Raises as adapter_of does."""
-    adapter = adapter_of(method, hint, names)
-    serializer = serializer_of(adapter.core_schema, adapter.serializer)
+def writer(method: str, hint: Any, names: Mapping[str, Any], fallback: Callable[[Any], Any], only: Callable[[Any, Any], Any]) -> Callable[[Any], Any]:
+    """Returns a function that checks a result, and gives the fields of the annotation as plain values. Raises as adapter_of does.
 
-    def write(value: Any) -> tuple[Any, Any]:
+    only(plain values, result) removes undeclared fields. It counts only if a part of the result lacks its declared type.
+    """
+    adapter = adapter_of(method, hint, names)
+    dump = functools.partial(serializer_of(adapter.core_schema, adapter.serializer).to_python, mode="json", by_alias=True, fallback=fallback)
+
+    def has_its_types(value: Any) -> bool:
+        try:
+            dump(value, warnings="error")
+        except ValueError:
+            return False
+        return True
+
+    def write(value: Any) -> Any:
         value = adapter.validate_python(value, from_attributes=True)
-        return serializer.to_python(value, mode="json", by_alias=True, fallback=fallback, warnings=False), value
+        sent = dump(value, warnings=False)
+        try:
+            kept = only(sent, value)
+        except ValueError:
+            if not has_its_types(value):
+                raise
+            return sent
+        return sent if kept is sent or kept == sent or has_its_types(value) else kept
 
     return write
 

@@ -7,8 +7,12 @@ model back with its own class. It sends the first of several forms that gives th
 from __future__ import annotations
 
 import collections
+import contextlib
 import dataclasses
+import datetime
+import enum
 import functools
+import itertools
 import typing
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
@@ -29,18 +33,21 @@ def _plain(value: Any) -> Any:
     if _is_secret(value):
         secret = value.get_secret_value()
         return secret.decode() if isinstance(secret, bytes) else secret
-    if not hints.is_model(type(value)) or hasattr(value, "tolist"):
-        return json_text.plain(value)
-    trip = _trip_of(typing.cast(Any, type(value)))
-    return json_text.plain(value) if trip is None else trip.form_of(value)
+    trip = _trip_for(value)
+    return json_text.plain(value) if trip is None else json_text.from_json(trip.form_of(value))
 
 
 _ENCODER = json_text.encoder_with(_plain)
 
 
+def _encoded(value: Any) -> bytes:
+    return json_text.to_json(value, _ENCODER)
+
+
 def to_json(value: Any) -> bytes:
     """Raises TypeError or ValueError if the value cannot arrive as it is."""
-    return json_text.to_json(value, _ENCODER)
+    trip = _trip_for(value)
+    return _encoded(value) if trip is None else trip.form_of(value)
 
 
 def to_item(value: Any) -> Any:
@@ -92,36 +99,56 @@ def _named(cls: Any) -> dict[str, frozenset[type]]:
     return {name: frozenset(_classes(hint)) for name, hint in hints.fields_of(cls, {}).items() if name not in fixed}
 
 
+def _fields(given: Any, back: Any) -> Iterator[tuple[Any, Any, Any, frozenset[type]]]:
+    """A default is not validated where it is taken, but it is where it arrives. So a field that was left out only has to arrive."""
+    defaults = getattr(back, "__pydantic_fields_set__", set()) - getattr(given, "__pydantic_fields_set__", set())
+    for name, classes in _named(typing.cast(Any, type(back))).items():
+        if hasattr(given, name) and (name not in defaults or _contains(getattr(given, name), _needs_own_form)):
+            yield name, getattr(given, name), getattr(back, name, _MISSING), classes
+    for name, item in (getattr(given, "__pydantic_extra__", None) or {}).items():
+        yield name, item, (back.__pydantic_extra__ or {}).get(name), frozenset()
+
+
 def _pairs(given: Any, back: Any, named: frozenset[type]) -> Iterator[tuple[Any, Any, Any, frozenset[type]]] | None:
     """Returns the corresponding parts of two values, each with its key and its classes. None: they have none."""
-    if hints.is_model(cls := typing.cast(Any, type(back))) and isinstance(given, cls):
-        return ((name, getattr(given, name), getattr(back, name, _MISSING), classes) for name, classes in _named(cls).items() if hasattr(given, name))
+    if hints.is_model(type(back)) and isinstance(given, type(back)):
+        return _fields(given, back)
     if isinstance(given, Mapping) and isinstance(back, Mapping) and not hints.is_model(type(given)):
         if given.keys() == back.keys() or len(given) != len(back):
-            return ((key, item, back[key], named) for key, item in given.items() if key in back)
+            return ((key, given.get(key, _MISSING), back.get(key, _MISSING), named) for key in {**given, **back})
         return ((key, *both, named) for (key, item), other in zip(given.items(), back.items(), strict=True) for both in zip((key, item), other, strict=True))
     if isinstance(given, _ORDERED) and isinstance(back, _ORDERED) and len(given) == len(back):
         return ((at, *both, named) for at, both in enumerate(zip(given, back, strict=True)))
     return None
 
 
+def _comparable(value: Any) -> Any:
+    """A model may keep an enum as its value. In the hour that a zone repeats, Python finds no time equal to one of another zone."""
+    if isinstance(value, datetime.datetime) and value.utcoffset() is not None:
+        return value.replace(tzinfo=None), value.utcoffset()
+    return value.value if isinstance(value, enum.Enum) else value
+
+
 def _change(given: Any, back: Any, named: frozenset[type]) -> tuple[Any, ...] | None:
     """Returns the path of the first part that has changed, or None. A part whose class the annotation does not name, as under Any, has its form in JSON."""
+    if given is _MISSING or back is _MISSING:
+        return ()
+    with contextlib.suppress(TypeError, ValueError):  # arrays have no single truth
+        if type(given) is type(back) and not dataclasses.is_dataclass(given) and given == back:
+            return None
     if (pairs := _pairs(given, back, named)) is not None:
         for key, one, other, classes in pairs:
             if (path := _change(one, other, classes)) is not None:
                 return key, *path
         return None
     is_named = not named.isdisjoint(type(given).__mro__)
-    if _needs_own_form(given) and not is_named:
-        return None if to_json(given) == to_json(back) else ()
-    if _is_secret(given):  # of a union with str, pydantic takes that
+    if _is_secret(given) and is_named:  # of a union with str, pydantic takes that
         return None if given.get_secret_value() == (back.get_secret_value() if _is_secret(back) else back) else ()
-    if isinstance(given, set | frozenset) and isinstance(back, _ORDERED) and not is_named:
-        return None
+    if not is_named:
+        return () if _contains(given, _needs_own_form) and _encoded(given) != _encoded(back) else None
     try:
-        return None if not is_named or given == back or (given != given and back != back) else ()
-    except (TypeError, ValueError):  # arrays have no single truth
+        return None if _comparable(given) == _comparable(back) or (given != given and back != back) else ()
+    except (TypeError, ValueError):
         return None
 
 
@@ -131,6 +158,12 @@ def _change(given: Any, back: Any, named: frozenset[type]) -> tuple[Any, ...] | 
 def _without_post_init(node: Schema) -> Schema:
     """The server may read a plain dataclass as plain JSON, and then does not run that method again."""
     return {**node, "post_init": False} if node["type"] == "dataclass" and not hasattr(node["cls"], "__pydantic_fields__") else node
+
+
+def _without_default(node: Schema) -> Schema:
+    """A default would hide that its field has not arrived."""
+    is_field = node["type"] in ("model-field", "dataclass-field") and node.get("init", True) and not node.get("init_only")
+    return {**node, "schema": node["schema"]["schema"]} if is_field and node["schema"]["type"] == "default" else node
 
 
 def _input_path(name: str, field: Schema, config: Any) -> list[Any]:
@@ -146,7 +179,8 @@ class _Trip:
     def __init__(self, cls: type) -> None:
         adapter = models.adapter_of(cls.__qualname__, cls, {})
         schema = adapter.core_schema
-        self._validator = models.validator_of(adapter, schemas.rewritten(schema, _without_post_init))
+        read = schema if hints.is_pydantic(cls) else schemas.rewritten(schema, _without_post_init)
+        self._validators = [models.validator_of(adapter, one) for one in (schemas.rewritten(read, _without_default), read)]
         self._serializer = models.serializer_of(schema, adapter.serializer)
         node = next((node for node in schemas.nodes(schema) if node["type"] in ("model", "dataclass") and node["cls"] is cls), None)
         if node is None:
@@ -179,32 +213,32 @@ class _Trip:
         return output | form
 
     def _forms(self, value: Any) -> Iterator[Callable[[], Any]]:
-        if not hints.is_pydantic(type(value)) or not _contains(value, _is_secret):
-            yield functools.partial(json_text.plain, value)
+        yield functools.partial(json_text.plain, value)
         if self._ignores_others:
             yield functools.partial(self._by_input_keys, value, uses_serializers=True, has_output_keys=True)
         yield functools.partial(self._by_input_keys, value, uses_serializers=True, has_output_keys=False)
         yield functools.partial(self._by_input_keys, value, uses_serializers=False, has_output_keys=False)
         yield functools.partial(self._dump, value, round_trip=True)
 
-    def form_of(self, value: Any) -> Any:
+    def form_of(self, value: Any) -> bytes:
         """A value that its own class refuses in every form is sent all the same: the server decides, and names the field."""
-        refused, changed, failure = _MISSING, None, None
-        for make in self._forms(value):
+        refused, changed, failure = b"", None, None
+        for validator, (at, make) in itertools.product(self._validators, enumerate(self._forms(value))):
             try:
-                data = to_json(make())
+                data = _encoded(make())
             except (TypeError, ValueError) as why:
                 failure = why if failure is None or (isinstance(why, json_text.Unsendable) and not isinstance(failure, json_text.Unsendable)) else failure
                 continue
             try:
-                path = _change(value, self._validator.validate_json(data), frozenset([type(value)]))
+                path = _change(value, validator.validate_json(data), frozenset([type(value)]))
             except Exception:  # a validator may raise anything
-                refused = json_text.from_json(data) if refused is _MISSING else refused
+                is_masked = at == 0 and _contains(value, _is_secret)
+                refused = refused or (b"" if is_masked else data)
                 continue
             if path is None:
-                return json_text.from_json(data)
+                return data
             changed = changed or path
-        if refused is _MISSING and changed is None and failure is not None:
+        if not refused and changed is None and failure is not None:
             raise failure
         if changed is not None:
             raise json_text.WrongValue(f"{type(value).__qualname__} would read another value from this field's JSON", *changed)
@@ -218,3 +252,7 @@ def _trip_of(cls: type) -> _Trip | None:
         return _Trip(cls)
     except (TypeError, NameError):
         return None
+
+
+def _trip_for(value: Any) -> _Trip | None:
+    return _trip_of(typing.cast(Any, type(value))) if hints.is_model(type(value)) and not hasattr(value, "tolist") else None

@@ -134,7 +134,7 @@ def _outlined(node: Schema) -> Schema:
         return _around("wrap", _in_parts, {"type": "dict", **{key: node[key] for key in ("keys_schema", "values_schema") if key in node}})
     if node.get("custom_init"):
         return {"type": "any"}
-    node = {key: held for key, held in node.items() if key != "post_init"}
+    node = {key: held for key, held in node.items() if key not in ("post_init", "max_length")}
     most = _most_members(node)
     return failing_fast(node) if most is None else _around("before", functools.partial(_counted, most), node)
 

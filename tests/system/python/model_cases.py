@@ -257,6 +257,9 @@ async def a_value_that_cannot_travel_is_named(scene):
     class Ambiguous(pydantic.BaseModel):
         days: list[str | datetime.date]
 
+    class Aliased(pydantic.BaseModel):
+        of: Any = pydantic.Field(None, serialization_alias="out")
+
     class Loose(pydantic.BaseModel):
         of: Any
         price: Annotated[float, pydantic.PlainSerializer(lambda price: round(price, 1))] = 0.5
@@ -287,6 +290,7 @@ async def a_value_that_cannot_travel_is_named(scene):
                             (Loose(of=[login], price=0.25), {"of": [both], "price": 0.25}),
                             (Timed(datetime.timedelta(seconds=1), numpy.ones(1), login), {"wait": 2, "vector": [1], "login": both})]:
             same(await client.call_json("mirror", value), form)
+        same(await client.call_json("mirror", Aliased(of=(1,))), {"out": [1], "of": [1]})
         for value, kind, path in [({"a": [Doubled(count=1)]}, ValueError, "a.0.count: "), (Ambiguous(days=["x", day]), ValueError, "days.1: "),
                                   (Loose(of=[float("nan")]), ValueError, "of.0: "), ({"a": {"b": object()}}, TypeError, "a.b: "),
                                   (Loose(of={"file": io.BytesIO}), TypeError, "of.file: ")]:
@@ -371,3 +375,71 @@ service.run()
     with script(scene, "hits", hidden + head + served) as program:
         same([once_served(scene.client, method, "0") for method in ("typed_hits", "plain_hits")], [b'[{"id":1}]', b'[{"id":1,"owner":"ada"}]'])
         program.awaits("plain_hits: a result is sent with all its fields")
+
+
+@case
+async def own_serializers_and_defaults_stay(scene):
+    """the filter of results leaves alone what pydantic has made by its schema, and the client's check accepts what arrives rightly"""
+    class Options(typing_extensions.TypedDict, total=False):
+        dry_run: bool
+
+    class Cat(typing_extensions.TypedDict):
+        kind: Literal["cat"]
+
+    class Admin(typing_extensions.TypedDict):
+        kind: Literal["admin"]
+        password: str
+
+    class Team(pydantic.BaseModel, alias_generator=str.upper, populate_by_name=True):
+        options: Options
+        users: list[_User]
+        lead: pydantic.SerializeAsAny[_User]
+
+        @pydantic.field_serializer("users")
+        def labels(self, users):
+            return [{"label": user.age} for user in users[:1]]
+
+    class Owned(pydantic.BaseModel):
+        @pydantic.computed_field
+        def owner(self) -> _User:
+            return {"userId": _ID, "password": "secret"}
+
+    class Seat(NamedTuple):
+        user: _User
+
+    class Job(pydantic.BaseModel, use_enum_values=True):
+        colour: _Colour = _Colour.RED
+        name: Annotated[str, pydantic.AfterValidator(str.lower)] = "JOB"
+        at: datetime.datetime
+
+    class OneWay(pydantic.BaseModel, alias_generator=pydantic.AliasGenerator(validation_alias=str.upper)):
+        options: Options
+
+    class Repeated(datetime.tzinfo):
+        def utcoffset(self, moment):
+            return datetime.timedelta(hours=2 - moment.fold)
+
+    account, user = _Account(userId=_ID, password="secret"), {"userId": str(_ID), "age": 1}
+    results = [(Team, Team(options={"dry_run": True}, users=[account] * 3, lead=account),
+                {"OPTIONS": {"DRY_RUN": True}, "USERS": [{"label": 1}], "LEAD": {**user, "password": "secret"}}),
+               (Cat | Admin, {"kind": "cat", "password": "secret"}, {"kind": "cat"}), (Owned, Owned(), {"owner": user}), (Seat, Seat(account), [user]),
+               (_User | dict, account, user), (_User | dict, {"any": 1}, {"any": 1}), (float, numpy.ones(2).mean(), 1)]
+    service = rpcnet.Service()
+    for number, (annotation, result, _) in enumerate(results):
+        def handler(result=result):
+            return result
+
+        handler.__signature__ = inspect.Signature(return_annotation=annotation)
+        service.method(f"kept{number}")(handler)
+
+    @service.method
+    def either(what: _Query | datetime.date | str | float):
+        return repr(what)
+
+    service.method("job", takes=Job)(lambda job: job.at.isoformat())
+    async with service, rpcnet.AsyncClient(timeout=PATIENCE_S) as client:
+        same([await client.call_json(f"kept{number}") for number in range(len(results))], [wanted for _, _, wanted in results])
+        same([await client.call_json("either", request) for request in ("2027-01-02", 1)], ["'2027-01-02'", "1"])
+        same(await client.call_json("job", Job(at=datetime.datetime(2027, 10, 31, 2, 30, tzinfo=Repeated()))), "2027-10-31T02:30:00+02:00")
+        with raises(ValueError, "options.dry_run: "):
+            await client.call_json("job", OneWay(OPTIONS={"DRY_RUN": True}))

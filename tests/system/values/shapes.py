@@ -11,6 +11,7 @@ from typing import Annotated, Any, Literal, NamedTuple
 
 import numpy
 import pydantic
+import typing_extensions
 from hypothesis import strategies as st
 
 PRIVATE = "private"
@@ -20,6 +21,10 @@ _NUMBERS = itertools.count()
 class Colour(enum.Enum):
     RED = "red"
     BLUE = "blue"
+
+
+class Options(typing_extensions.TypedDict, total=False):
+    dry_run: bool
 
 
 class Shape(NamedTuple):
@@ -36,7 +41,7 @@ LEAVES = [
     Shape(datetime.date, st.dates()), Shape(datetime.datetime, st.datetimes(timezones=st.just(datetime.timezone.utc))),
     Shape(datetime.timedelta, st.timedeltas(datetime.timedelta(-1000), datetime.timedelta(1000))), Shape(Colour, st.sampled_from(Colour)),
     Shape(decimal.Decimal, st.decimals(-1000, 1000, places=3)), Shape(Annotated[int, pydantic.Field(gt=0)], st.integers(1, 9)),
-    Shape(set[int], st.sets(st.integers(0, 9), max_size=2)),
+    Shape(Options, st.fixed_dictionaries({}, optional={"dry_run": st.booleans()})), Shape(set[int], st.sets(st.integers(0, 9), max_size=2)),
 ]
 PLAIN_ALTERNATIVES = [Shape(Literal["all"], st.just("all")), Shape(list[int], st.lists(st.integers(), min_size=1, max_size=2)), Shape(str, _TEXTS),
                       Shape(Annotated[int, pydantic.Field(gt=0)], st.integers(1, 9)), Shape(Literal[1, 2], st.sampled_from([1, 2])), Shape(None, st.none())]
@@ -131,6 +136,8 @@ def disguised(value, draw, used):
         fields = {name: disguised(item, draw, used) for name, item in vars(value).items()}
         way = choose("subclass", "subclass", "exact", "dict")
         return {**fields, PRIVATE: "do not send"} if way == "dict" else (_instance if way == "exact" else _subclass_instance)(type(value), fields)
+    if isinstance(value, dict) and type(value.get("dry_run")) is bool and choose("exact", "more keys") != "exact":
+        return {**value, PRIVATE: "do not send"}
     if isinstance(value, dict):
         return {key: disguised(item, draw, used) for key, item in value.items()}
     if isinstance(value, list) and value and all(type(item) is float for item in value):
