@@ -52,7 +52,7 @@ must 'the last release writes the folders' at_home "$(block Write) --client inte
 for name in hub worker-1 worker-2; do must "$name is installed" install_machine "$name"; done
 for name in worker-1 worker-2; do must "the service starts on $name" start_service "$name"; done
 old_version=$(version_on hub) key=$(<"$home/my-cluster/ca.key")
-mv "$home"/rpcnet-*/ "$home/old" && cp -a "$home/old" "$home/release"
+mv "$home"/rpcnet-*/ "$home/old"
 start_load old
 for name in worker-1 worker-2; do serves_again "$name" "$name gets calls"; done
 

@@ -122,9 +122,11 @@ def bad_input_changes_nothing(top):
                          ("its own --director", "--worker", "a=192.0.2.7", "b=192.0.2.8"), ("no IP address", "--worker", "a=1:2:3"),
                          ("no IP address", "--worker", "a=192.0.2.7\n192.0.2.8"), ("no IP address", "--worker", "a=192.0.2.7\nclient extra"),
                          ("no IP address", "--director", "hub=192.0.2.7\n"), ("a name has", "--client", "a\nb"), ("reserved", "--client", "members.part"),
-                         ("no member", "--remove", "nobody"), ("needs a director", "--remove", "hub"), ("via-directors or direct", "--calls", "both"),
-                         ("no other option", "--list"), ("leave out --members", "--members", "/dev/null")]:
+                         ("via-directors or direct", "--calls", "both"),
+                         ("no other option", "--list"), ("without other members", "--remove", "laptop"), ("leave out --members", "--members", "/dev/null")]:
         refused(top, text, "--client", "good", *words)
+    refused(top, "no member", "--remove", "nobody")
+    refused(top, "needs a director", "--remove", "hub")
     refused(top.parent / "new", "needs a director", "--client", "a")
     refused(top.parent, "not empty", *FIRST)
     members = (top / "members").read_text()
@@ -195,6 +197,9 @@ def a_ca_is_made_only_in_an_empty_directory(top):
 def an_option_stays_with_its_member(top):
     said = changes(top, "--client", "guest", "--days", "7")[1]
     check(str(datetime.datetime.now(datetime.UTC).date() + datetime.timedelta(7)) in said, said)
+    (top / "members").rename(top / "away")
+    check("\nclient guest days=7\n" in attempt(top).stderr, "the lines from the folders lack its days")
+    (top / "away").rename(top / "members")
     run("tools/cluster", top, "--renew", "--client", "later")
     expect([days_left(top / name) for name in ("guest/client.crt", "later/client.crt", "hub/etc/rpcnet/node.crt")], [7, 365, 365])
     expect(changes(top, "--worker", "gpu-1", "--days", "30")[0], {"members", "gpu-1/etc/rpcnet/node.crt"})
@@ -203,6 +208,24 @@ def an_option_stays_with_its_member(top):
     for address, keeps in ("192.0.2.2", True), ("192.0.2.3,", False):
         run("tools/cluster", top, "--director", f"hub={address}")
         expect({"DNS:api.example.org", f"IP Address:{address.strip(',')}"} <= names(top / "hub/etc/rpcnet-gateway/node.crt"), keeps)
+
+
+@case
+def an_edit_hides_no_outcome(top):
+    """A configuration that is kept lacks what was asked for."""
+    def edit(name, old, new):
+        (path := top / name / "etc/rpcnet/node.yaml").write_text(path.read_text().replace(old, new))
+
+    run("tools/cluster", top, "--calls", "direct")
+    edit("gpu-1", "examples: false", "examples: true")
+    for words in ("--calls", "via-directors"), ():
+        done = attempt(top, *words)
+        check(done.returncode == 1 and "gpu-1/etc/rpcnet/node.yaml lacks rpc.access" in done.stderr, done.stderr)
+    (top / "gpu-1/etc/rpcnet/node.yaml.new").replace(top / "gpu-1/etc/rpcnet/node.yaml")
+    edit("hub", "\nrpc:", '\nrpc:\n  access: [{ method: "*", clients: [] }]')
+    check("every client may call these: second" in changes(top, "--director", "second=192.0.2.2")[1], "no warning")
+    done = attempt(top, "--director", "hub=192.0.2.3")
+    check(done.returncode == 1 and "another cluster.advertise_addr" in done.stderr, done.stderr)
 
 
 @case
