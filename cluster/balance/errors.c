@@ -6,7 +6,6 @@
 #define ALIKE 0.875 /* above this part, it does about as well */
 
 #define ALIKE_ANSWERS  8u
-#define SUSPECT_ERRORS 3u
 #define SUSPECT_ODDS   8.0
 #define OUTLIER_ERRORS 5u
 #define OUTLIER_ODDS   1e4 /* for each test */
@@ -14,19 +13,10 @@
 /* With more answers of the others, a likelihood could be too small for a double. */
 #define OTHERS_MAX (2 * (uint64_t)RN_ERRORS_ANSWERS_MAX)
 
-static double power(double x, uint64_t n) {
-  double product = 1;
-  for (; n > 1; n /= 2) {
-    product *= n % 2 != 0 ? x : 1;
-    x *= x;
-  }
-  return n == 1 ? product * x : product;
-}
-
 /* The probability of these answers, in one order, at their own rate of errors. */
 static double likelihood(struct rn_answers a) {
   const double rate = rn_answers_error_rate(a);
-  return power(rate, a.errors) * power(1 - rate, a.results);
+  return __builtin_powi(rate, (int)a.errors) * __builtin_powi(1 - rate, (int)a.results);
 }
 
 /* How many times better two rates explain the answers than one rate does. */
@@ -42,9 +32,9 @@ enum rn_errors_verdict rn_errors_judge(struct rn_answers own, struct rn_answers 
   const double ours = 1 - rn_answers_error_rate(own), theirs = 1 - rn_answers_error_rate(others);
   if (ours > ALIKE * theirs && rn_answers_count(own) >= ALIKE_ANSWERS)
     return RN_ERRORS_ALIKE;
-  if (ours > WORSE * theirs || own.errors < SUSPECT_ERRORS)
+  if (ours > WORSE * theirs || own.errors < RN_ERRORS_LEAST)
     return RN_ERRORS_UNDECIDED;
-  if (others.results == 0 && others.errors < SUSPECT_ERRORS) /* errors are often much quicker */
+  if (others.results == 0 && others.errors < RN_ERRORS_LEAST) /* errors are often much quicker */
     return RN_ERRORS_SUSPECT;
   const double odds = odds_of(own, others);
   if (own.errors >= OUTLIER_ERRORS && odds >= OUTLIER_ODDS * (double)tests)

@@ -9,6 +9,7 @@
 /* Counts up to this keep their weight. The caller should halve a worker's counts when they get
  * here, so that old answers fade. */
 #define RN_ERRORS_ANSWERS_MAX 256u
+#define RN_ERRORS_LEAST       3U /* that make a suspect */
 
 struct rn_answers {
   uint64_t results, errors;

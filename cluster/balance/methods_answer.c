@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "util/minmax.h"
+
 /* An answer, with the entries of its method and its worker. */
 struct answer {
   struct rn_bal *b;
@@ -170,8 +172,8 @@ void method_replied(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_reply
     a.m = method_add(b, t->method, now_ns);
   if (a.m == NULL)
     return;
-  /* A peer's error in the life of this call belongs to a comparison that begins with it. */
-  const bool has_peer_failed = a.m->answers.errors > 0 && a.m->trouble_ns > t->begin_ns;
+  /* The peers' errors in the life of this call belong to a comparison that begins with it. */
+  const uint64_t peers_errors = a.m->trouble_ns > t->begin_ns ? a.m->answers.errors : 0;
   if (trouble)
     b->trouble_ns = a.m->trouble_ns = now_ns;
   a.m->served |= reply != RN_BAL_UNKNOWN_METHOD;
@@ -181,7 +183,7 @@ void method_replied(struct rn_bal *b, struct rn_bal_ticket *t, enum rn_bal_reply
   const bool is_first = a.r == NULL && trouble;
   a.r = is_first ? record_add(b, a.m, it) : a.r;
   if (is_first && a.r != NULL)
-    a.r->track.all_then.errors -= has_peer_failed;
+    a.r->track.all_then.errors -= rn_least(peers_errors, RN_ERRORS_LEAST);
   if (a.r == NULL) {
     a.m->answers.results += !trouble && !t->has_begun;
     a.m->answers.errors += reply == RN_BAL_ERROR;

@@ -5,13 +5,12 @@
 
 #define EJECT_MAX_NS UINT64_C(30000000000)
 /* A probe fails when its errors in a row are less likely than this for a peer that is well. */
-#define BY_CHANCE_LEAST   0.05
-#define PAUSE_FROM_ERRORS 3U
-#define PAUSE_FIRST_NS    UINT64_C(500000000)
-#define PAUSE_DOUBLINGS   4U
-#define PAUSE_RESULTS     8U /* two such pauses bring the results that an ejection needs */
-#define PROBE_LEAST_NS    UINT64_C(1000000000)
-#define PROBE_MOST_NS     UINT64_C(30000000000) /* one without a deadline may hang for ever */
+#define BY_CHANCE_LEAST 0.05
+#define PAUSE_FIRST_NS  UINT64_C(500000000)
+#define PAUSE_DOUBLINGS 4U
+#define PAUSE_RESULTS   8U /* two such pauses bring the results that an ejection needs */
+#define PROBE_LEAST_NS  UINT64_C(1000000000)
+#define PROBE_MOST_NS   UINT64_C(30000000000) /* one without a deadline may hang for ever */
 
 struct rn_outlier_config rn_track_config(struct rn_outlier_config cfg) {
   if (cfg.eject_max_ns > EJECT_MAX_NS && cfg.eject_ns <= EJECT_MAX_NS)
@@ -63,10 +62,16 @@ void rn_track_row(struct rn_track *t, struct rn_answers all, bool error, uint64_
   t->error_ns = error ? end_ns - rn_least(begin_ns, end_ns) + 1 : t->error_ns;
 }
 
+/* Whether the errors in a row stand out. The results of earlier jobs say nothing about them. */
+static bool row_stands_out(const struct rn_track *t, struct rn_answers all) {
+  const struct rn_answers row = { .errors = t->errors_in_row };
+  return rn_errors_judge(row, others_of(t, all), 1) >= RN_ERRORS_SUSPECT;
+}
+
 enum rn_errors_verdict rn_track_judge(struct rn_track *t, struct rn_answers all, bool error) {
   const enum rn_errors_verdict verdict =
       rn_errors_judge(t->answers, others_of(t, all), all.errors + !error);
-  t->suspect = verdict >= RN_ERRORS_SUSPECT;
+  t->suspect = verdict >= RN_ERRORS_SUSPECT || (t->suspect && row_stands_out(t, all));
   return verdict;
 }
 
@@ -102,13 +107,11 @@ enum rn_track_change rn_track_probed(struct rn_track *t, struct rn_answers all,
 
 uint64_t rn_track_paused_until_ns(const struct rn_track *t, struct rn_answers all,
                                   bool is_peers_turn) {
-  if (!t->suspect || t->errors_in_row < PAUSE_FROM_ERRORS ||
-      all.results >= t->picked_results + PAUSE_RESULTS ||
-      rn_errors_judge(t->answers, others_of(t, all), 1) < RN_ERRORS_SUSPECT) /* they fail too now */
+  if (!t->suspect || all.results >= t->picked_results + PAUSE_RESULTS || !row_stands_out(t, all))
     return 0;
   if (is_peers_turn)
     return UINT64_MAX;
   const uint64_t better = all.results > t->row_results ? all.results - t->row_results : 0;
-  const uint64_t repeats = rn_least(t->errors_in_row - PAUSE_FROM_ERRORS, PAUSE_DOUBLINGS);
+  const uint64_t repeats = rn_least(t->errors_in_row - RN_ERRORS_LEAST, PAUSE_DOUBLINGS);
   return t->picked_ns + (PAUSE_FIRST_NS << rn_least(better, repeats));
 }

@@ -93,4 +93,9 @@ static const struct finding {
     "0.streams=1 0.job_ms=20 0.jobs=1 0.quit_percent=30 0.quit_varies=1 0.link_bytes_s=1000000 "
     "0.pause_ms=3000 2.calls=1 2.at_ms=1000 2.job_ms=500 3.calls=25 3.gap_ms=80 3.job_ms=5 "
     "3.bytes=160000" },
+  { "results_of_earlier_jobs_clear_no_suspect",
+    "seed=3 workers=2 slots=4 trouble=1 trouble_at_ms=10000 trouble_ms=60000 0.calls=12 "
+    "0.at_ms=1000 "
+    "0.gap_ms=600 0.path=0 0.job_ms=50 0.jobs=2 2.calls=80 2.at_ms=3000 2.gap_ms=150 2.job_ms=6000 "
+    "2.patience_ms=300000 2.bad_first=20" },
 };
