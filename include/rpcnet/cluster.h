@@ -32,10 +32,11 @@
  * last worker of a method has gone, calls wait until 60 s after that, and then end
  * with RPCNET_ANSWER_NO_WORKER.
  *
- * When a worker fails: a call that was not sent yet goes to another worker, after 500 ms at most.
- * One that is marked with rpcnet_client_idempotent does so after 3 s of silence. Any other call
- * that the worker has acknowledged waits for it, until its deadline or the idle timeout. A worker
- * that leaves the list gets no new calls, and finishes those that it has.
+ * When a worker fails: a call that was not sent yet goes to another worker, after at most 500 ms
+ * and eight round trips to the director. One that is marked with rpcnet_client_idempotent does so
+ * after 3 s of silence. Any other call that the worker has acknowledged waits for it, until its
+ * deadline or the idle timeout. A worker that leaves the list gets no new calls, and finishes those
+ * that it has.
  *
  * A worker that answers a method with far more errors than the others do, or says that it lacks the
  * method, gets no calls of that method for 5 to 30 s. So does a worker that leaves calls unanswered

@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A worker that gives no connection within this time is down. The dialling goes on. */
-#define CONNECT_NS UINT64_C(500000000)
+/* A worker that gives no connection within this time, and this many round trips to the director, is
+ * down. The dialling goes on. On a slow link, the first worker to connect would else get all jobs. */
+#define CONNECT_NS    UINT64_C(500000000)
+#define CONNECT_TRIPS 8U
 
 /* ---- what users see ---- */
 
@@ -185,7 +187,8 @@ static void look_at_worker(struct rn_cluster_client *c, struct rn_worker *w) {
     w->failures = d->failures;
   } else {
     w->wanted_ns = w->wanted_ns != 0 ? w->wanted_ns : rn_cluster_client_now(c);
-    if (d->state == RN_DIALLER_PAUSED || rn_cluster_client_due(c, w->wanted_ns + CONNECT_NS))
+    const uint64_t patience_ns = CONNECT_NS + CONNECT_TRIPS * c->cl->server.dialler.trip_ns;
+    if (d->state == RN_DIALLER_PAUSED || rn_cluster_client_due(c, w->wanted_ns + patience_ns))
       rn_worker_mark_down(c, w, true);
   }
 }

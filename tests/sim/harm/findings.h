@@ -98,4 +98,7 @@ static const struct finding {
     "0.at_ms=1000 "
     "0.gap_ms=600 0.path=0 0.job_ms=50 0.jobs=2 2.calls=80 2.at_ms=3000 2.gap_ms=150 2.job_ms=6000 "
     "2.patience_ms=300000 2.bad_first=20" },
+  { "workers_on_a_slow_link_are_not_down",
+    "workers=3 slots=2 hides_slots=1 0.calls=80 0.path=2 0.streams=1 0.job_ms=10000 "
+    "0.patience_ms=300000 0.link_bytes_s=8000" },
 };
