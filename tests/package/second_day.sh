@@ -60,7 +60,7 @@ for name in worker-1 worker-2; do serves_again "$name" "$name gets calls"; done
 
 page=$new_page
 rm "$home"/rpcnet-*.tar.gz && cp "$new_archives"/rpcnet-*.tar.gz "$home"
-must 'the cluster is upgraded' follow Upgrade 's/|| break/|| exit/'
+must 'the cluster is upgraded' follow Upgrade 's/[|][|] break/|| exit/'
 version=$(on worker-1 '/opt/greet/bin/python3 -c "import rpcnet; print(rpcnet.__version__)"')
 check "the service's package is no longer of $old_version" test "$version" != "$old_version"
 same 'and each node has its version' "$(for name in hub worker-1 worker-2; do version_on "$name"; done | xargs)" "$version $version $version"
@@ -85,7 +85,7 @@ same 'and has served no more call' "$(served worker-2)" "$before"
 
 must 'it is added again, with a mistyped address' at_home "$(block Add | sed "s/worker-3=.*/worker-2=$net.21/")"
 on worker-2 'cd && rm -rf worker-2 rpcnet*.tar.gz'
-same 'install names the mistake' "$(remotely Install worker-2 2>&1 | grep -o 'folder is for the address [0-9.]*')" "folder is for the address $net.21"
+same 'install names the mistake' "$(remotely Install worker-2 2>&1 | grep -o 'folder is for the address [0-9.]*' | head -n 1)" "folder is for the address $net.21"
 must 'the address is corrected' at_home "$(block Add | sed "s/worker-3=.*/worker-2=$net.12/")"
 must 'it is installed' remotely Install worker-2
 must 'its service starts' start_service worker-2
@@ -94,11 +94,11 @@ serves_again worker-2 'it gets calls again'
 cp "$home/greet.py" "$work/good.py"
 sed -i '1i import a_package_that_is_not_installed' "$home/greet.py"
 pid=$(service_pid worker-2)
-same 'the restart of a broken version fails' "$(follow Deploy 's/|| break/|| { echo "stops at $host"; break; }/' 2>&1 | grep -o 'stops at .*')" "stops at $net.11"
+same 'the restart of a broken version fails' "$(follow Deploy 's/[|][|] break/|| { echo "stops at $host"; break; }/' 2>&1 | grep -o 'stops at .*')" "stops at $net.11"
 same 'the other worker keeps its service' "$(service_pid worker-2) $(on worker-2 'grep -c not_installed /opt/greet/greet.py')" "$pid 0"
 serves_again worker-2 'and gets the calls'
 sed '1i import pathlib, time; time.sleep(4); pathlib.Path.home().joinpath("loaded").touch()' "$work/good.py" >"$home/greet.py"
-check 'a slow version is deployed' follow Deploy 's/|| break/|| exit/'
+check 'a slow version is deployed' follow Deploy 's/[|][|] break/|| exit/'
 check 'it serves when the restart returns' on worker-2 'test -e /var/lib/rpcnet-service/greet/loaded && rpcnetctl apps | grep "attached.* greet"'
 for name in worker-1 worker-2; do serves_again "$name" "$name gets calls"; done
 
