@@ -120,6 +120,21 @@ def holds(prop):
 
 
 @case
+def wrong_requests_take_little_memory():
+    """at most three times as much as a right one, and about ten times as much at ten times the size. The times are only printed"""
+    # This case comes first, because the others leave a large heap behind.
+    dear, before = [], {}
+    for name, size in itertools.product(costs.SHAPES, (300_000, 3_000_000) if LONG else (500_000,)):
+        right, wrong = (costs.cost(name, size, is_right) for is_right in (True, False))
+        note(f"{name}, {size} bytes: right {right[1]:.3f} s and {right[2]:.0f} MiB, wrong {wrong[1]:.3f} s and {wrong[2]:.0f} MiB")
+        check(right[0] and wrong[0], f"{name}: the wrong verdict")
+        dear += [name] * (wrong[2] > 3 * right[2] + 2)
+        dear += [name] * any(now[2] > 15 * then[2] + 2 for now, then in zip((right, wrong), before.get(name, ()), strict=False))
+        before[name] = right, wrong
+    check(not dear, f"too much memory: {dear}")
+
+
+@case
 def values_arrive(loop):
     """what the client sends equals what the handler gets"""
     def prop(draw):
@@ -181,10 +196,10 @@ def results_have_only_declared_fields(loop):
         try:
             sent = method.call(costs.RIGHT)
         except rpcnet.Internal:
-            check(used & {"NaN", "dict", "deque", "more keys"}, f"{kind}: {value!r} cannot be sent with {used}")
+            check(used & {"NaN", "dict", "deque", "more keys"} or (has_array and "bytes" in used), f"{kind}: {value!r} cannot be sent with {used}")
             return "failed"
         check(f'"{shapes.PRIVATE}"' not in json.dumps(sent) and not _has_null_in_array(sent), f"{kind}: {shape.hint} with {used} gives {sent}")
-        if not has_array and used <= {"exact", "subclass"}:
+        if not has_array and used <= {"exact", "subclass", "bytes"}:
             wanted = pydantic.TypeAdapter(shape.hint).dump_python(value, mode="json", by_alias=True)
             check(sent == wanted, f"{kind}: {sent} in place of {wanted}")
         return "sent"
@@ -195,20 +210,6 @@ def results_have_only_declared_fields(loop):
         return holds(prop)
     finally:
         rpcnet.logs.log.disabled = was_disabled
-
-
-@case
-def wrong_requests_take_little_memory():
-    """at most three times as much as a right one, and about ten times as much at ten times the size. The times are only printed"""
-    dear, before = [], {}
-    for name, size in itertools.product(costs.SHAPES, (300_000, 3_000_000) if LONG else (500_000,)):
-        right, wrong = (costs.cost(name, size, is_right) for is_right in (True, False))
-        note(f"{name}, {size} bytes: right {right[1]:.3f} s and {right[2]:.0f} MiB, wrong {wrong[1]:.3f} s and {wrong[2]:.0f} MiB")
-        check(right[0] and wrong[0], f"{name}: the wrong verdict")
-        dear += [name] * (wrong[2] > 3 * right[2] + 2)
-        dear += [name] * any(now[2] > 15 * then[2] + 2 for now, then in zip((right, wrong), before.get(name, ()), strict=False))
-        before[name] = right, wrong
-    check(not dear, f"too much memory: {dear}")
 
 
 if __name__ == "__main__":

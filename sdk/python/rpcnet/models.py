@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import functools
 import types
 import typing
@@ -60,6 +61,16 @@ def _unreadable(schema: Any) -> str | None:
     return next(filter(None, map(_unreadable, parts)), None)
 
 
+def _with_generic_base(schema: Schema) -> type | None:
+    """Returns a dataclass that inherits from a generic one with arguments, as from Page[User], if pydantic has lost those arguments."""
+    for node in (node for node in schemas.nodes(schema) if node["type"] == "dataclass"):
+        given = [base for cls in node["cls"].__mro__ for base in vars(cls).get("__orig_bases__", ()) if dataclasses.is_dataclass(typing.get_origin(base))]
+        is_lost = any(inner["type"] == "any" for inner in schemas.nodes(node))
+        if is_lost and any(one is not Any and not isinstance(one, typing.TypeVar) for base in given for one in typing.get_args(base)):
+            return typing.cast(type, node["cls"])
+    return None
+
+
 def _config(serializer: Any) -> Any:
     """Returns the settings of the outermost class, which only the state for pickle tells."""
     return serializer.__reduce__()[1][1] or {}
@@ -107,6 +118,9 @@ class Reader:
         self._finite = validator_of(adapter, schemas.rewritten(schema, schemas.finite))
         collects_errors = _version() < _FAILS_FAST or schemas.forbids_extra_fields(schema)
         self._outline = validator_of(adapter, schemas.outline(schema)) if collects_errors else None
+        if (cls := _with_generic_base(schema)) is not None:
+            log.warning("%s: pydantic ignores the type arguments of a base of %s, so those fields arrive unchecked. Declare them again in that class",
+                        method, cls.__qualname__)
         if schemas.has_exponential_union(schema):
             log.warning("%s: %s has a union that contains itself, so a small request can take minutes and gigabytes. "
                         "Give that union a discriminator", method, _title(hint))
@@ -130,9 +144,10 @@ class Reader:
 def writer(method: str, hint: Any, names: Mapping[str, Any], fallback: Callable[[Any], Any], only: Callable[[Any, Any], Any]) -> Callable[[Any], Any]:
     """Returns a function that checks a result, and gives the fields of the annotation as plain values. Raises as adapter_of does.
 
-    only(plain values, result) removes undeclared fields. It counts only if a part of the result lacks its declared type.
+    only(plain values, result) removes undeclared fields. It counts only if a part of the result lacks its declared type, or pydantic does not know that.
     """
     adapter = adapter_of(method, hint, names)
+    knows_types = _with_generic_base(adapter.core_schema) is None
     dump = functools.partial(serializer_of(adapter.core_schema, adapter.serializer).to_python, mode="json", by_alias=True, fallback=fallback)
 
     def has_its_types(value: Any) -> bool:
@@ -140,7 +155,7 @@ def writer(method: str, hint: Any, names: Mapping[str, Any], fallback: Callable[
             dump(value, warnings="error")
         except ValueError:
             return False
-        return True
+        return knows_types
 
     def write(value: Any) -> Any:
         value = adapter.validate_python(value, from_attributes=True)

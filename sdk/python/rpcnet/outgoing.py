@@ -38,6 +38,8 @@ def _plain(value: Any) -> Any:
 
 
 _ENCODER = json_text.encoder_with(_plain)
+# pydantic reads a field of bytes from their text.
+_FIELD_ENCODER = json_text.encoder_with(lambda value: value.decode() if isinstance(value, bytes | bytearray) else _plain(value))
 
 
 def _encoded(value: Any) -> bytes:
@@ -225,7 +227,7 @@ class _Trip:
         refused, changed, failure = b"", None, None
         for validator, (at, make) in itertools.product(self._validators, enumerate(self._forms(value))):
             try:
-                data = _encoded(make())
+                data = json_text.to_json(make(), _FIELD_ENCODER)
             except (TypeError, ValueError) as why:
                 failure = why if failure is None or (isinstance(why, json_text.Unsendable) and not isinstance(failure, json_text.Unsendable)) else failure
                 continue
@@ -237,7 +239,8 @@ class _Trip:
                 continue
             if path is None:
                 return data
-            changed = changed or path
+            is_masked = at == 0 and _contains(value, _is_secret)
+            changed = changed or (None if is_masked else path)
         if not refused and changed is None and failure is not None:
             raise failure
         if changed is not None:

@@ -404,6 +404,16 @@ async def own_serializers_and_defaults_stay(scene):
         def owner(self) -> _User:
             return {"userId": _ID, "password": "secret"}
 
+    item = TypeVar("item")
+
+    @dataclasses.dataclass
+    class Page(Generic[item]):
+        first: item
+
+    @dataclasses.dataclass
+    class UserPage(Page[_User]):
+        pass
+
     class Seat(NamedTuple):
         user: _User
 
@@ -423,6 +433,7 @@ async def own_serializers_and_defaults_stay(scene):
     results = [(Team, Team(options={"dry_run": True}, users=[account] * 3, lead=account),
                 {"OPTIONS": {"DRY_RUN": True}, "USERS": [{"label": 1}], "LEAD": {**user, "password": "secret"}}),
                (Cat | Admin, {"kind": "cat", "password": "secret"}, {"kind": "cat"}), (Owned, Owned(), {"owner": user}), (Seat, Seat(account), [user]),
+               (UserPage, UserPage(account), {"first": user}),
                (_User | dict, account, user), (_User | dict, {"any": 1}, {"any": 1}), (float, numpy.ones(2).mean(), 1)]
     service = rpcnet.Service()
     for number, (annotation, result, _) in enumerate(results):

@@ -42,7 +42,7 @@ RIGHT = b'{"id":1,"name":"a","price":1.5,"count":2}'
 
 
 def array(item, size):
-    return b"[%s]" % b",".join([item] * (size // (len(item) + 1)))
+    return b"[%s]" % b",".join(item.replace(b'"id":1,', b'"id":%d,' % at) for at in range(size // (len(item) + 1)))
 
 
 def mapping(item, size):

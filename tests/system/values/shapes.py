@@ -9,6 +9,7 @@ import itertools
 import math
 from typing import Annotated, Any, Literal, NamedTuple
 
+import hypothesis
 import numpy
 import pydantic
 import typing_extensions
@@ -84,6 +85,7 @@ def records(draw, depth, has_array=False):
             cls = type(f"Record{number}", (pydantic.BaseModel,), {**space, "model_config": config})
         else:
             cls = pydantic.dataclasses.dataclass(type(f"Record{number}", (), space), config=config, kw_only=True)
+    hypothesis.note(f"{cls.__name__} is a {kind} with {config}: {getattr(cls, '__pydantic_fields__', cls.__annotations__)}")
     return Shape(cls, st.fixed_dictionaries({name: shape.values for name, shape in fields.items()}).map(lambda given: _instance(cls, given)))
 
 
@@ -145,6 +147,8 @@ def disguised(value, draw, used):
     if isinstance(value, list | tuple):
         items = [disguised(item, draw, used) for item in value]
         return {"exact": type(value), "tuple": tuple, "deque": collections.deque}[choose("exact", "exact", "tuple", "deque")](items)
+    if isinstance(value, bytes):
+        used.add("bytes")
     return value
 
 
