@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A worker that gives no connection within this time, and this many round trips to the director, is
- * down. The dialling goes on. On a slow link, the first worker to connect would else get all jobs. */
+/* A worker that gives no connection within this time, and these round trips to the director, is
+ * down. The dialling goes on. On a slow link, the first to connect would else get all jobs. */
 #define CONNECT_NS    UINT64_C(500000000)
 #define CONNECT_TRIPS 8U
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import math
 import types
 import typing
 from collections.abc import Callable, Mapping
@@ -97,6 +98,13 @@ def serializer_of(schema: Schema, usual: Any) -> Any:
         return pydantic_core.SchemaSerializer(schema, _with_constants(_config(usual)))
 
 
+def _finite(fallback: Callable[[Any], Any], value: Any) -> Any:
+    """Where pydantic infers the type of a model, it takes that model's usual serializer, which would make null of NaN in an array."""
+    if hasattr(value, "tolist") and "float" in str(getattr(value, "dtype", "")) and not (abs(value) < math.inf).all():
+        raise ValueError("JSON has no NaN and no infinity, and an array has one")
+    return fallback(value)
+
+
 def _told(why: ValueError) -> ValueError:
     if not hasattr(why, "errors"):
         return why
@@ -148,7 +156,8 @@ def writer(method: str, hint: Any, names: Mapping[str, Any], fallback: Callable[
     """
     adapter = adapter_of(method, hint, names)
     knows_types = _with_generic_base(adapter.core_schema) is None
-    dump = functools.partial(serializer_of(adapter.core_schema, adapter.serializer).to_python, mode="json", by_alias=True, fallback=fallback)
+    dump = functools.partial(serializer_of(adapter.core_schema, adapter.serializer).to_python, mode="json", by_alias=True,
+                             fallback=functools.partial(_finite, fallback))
 
     def has_its_types(value: Any) -> bool:
         try:
@@ -182,5 +191,5 @@ def plain(value: Any, fallback: Callable[[Any], Any]) -> Any:
     import pydantic_core
 
     if hasattr(cls := type(value), "model_rebuild"):
-        return _own_serializer(typing.cast(Any, cls)).to_python(value, mode="json", by_alias=True, fallback=fallback, warnings=False)
+        return _own_serializer(typing.cast(Any, cls)).to_python(value, mode="json", by_alias=True, fallback=functools.partial(_finite, fallback), warnings=False)
     return pydantic_core.to_jsonable_python(value, by_alias=True, fallback=fallback)

@@ -103,7 +103,7 @@ def _named(cls: Any) -> dict[str, frozenset[type]]:
 
 def _fields(given: Any, back: Any) -> Iterator[tuple[Any, Any, Any, frozenset[type]]]:
     """A default is not validated where it is taken, but it is where it arrives. So a field that was left out only has to arrive."""
-    defaults = getattr(back, "__pydantic_fields_set__", set()) - getattr(given, "__pydantic_fields_set__", set())
+    defaults: set[str] = getattr(back, "__pydantic_fields_set__", set()) - getattr(given, "__pydantic_fields_set__", set())
     for name, classes in _named(typing.cast(Any, type(back))).items():
         if hasattr(given, name) and (name not in defaults or _contains(getattr(given, name), _needs_own_form)):
             yield name, getattr(given, name), getattr(back, name, _MISSING), classes
