@@ -11,6 +11,7 @@ seeds, for plain, streaming and batch methods. The first run downloads it to bui
 example: tests/system/python_values.py --newest values_arrive
 """
 import asyncio
+import functools
 import itertools
 import json
 import math
@@ -39,10 +40,10 @@ import pydantic  # noqa: E402
 import rpcnet  # noqa: E402
 import shapes  # noqa: E402
 from hypothesis import strategies as st  # noqa: E402
-from rpcnet import outgoing  # noqa: E402
 
 CASES_OF_EACH = 6700 if LONG else 100
 BATCH = 100  # Hypothesis slows down as it remembers more cases
+FREE_HEAP_MIB = 5  # a process uses that much before it grows
 KINDS = st.sampled_from(["plain", "streaming", "batch"])
 _TURNS = itertools.count()
 
@@ -53,6 +54,23 @@ def loop():
         be_alone(work)
         with dev_node(work, "--gateway", "off"), asyncio.Runner() as runner:
             yield runner, rpcnet.AsyncClient(timeout=PATIENCE_S)
+
+
+class Recorder(rpcnet.Client):
+    def call(self, _, params, *__):
+        self.sent = params
+        return b"null"
+
+
+@functools.cache
+def _recorder():
+    return Recorder(unverified=True)
+
+
+def json_of(value):
+    """What call_json sends."""
+    _recorder().call_json("any", value)
+    return _recorder().sent
 
 
 class Method:
@@ -82,7 +100,7 @@ class Method:
         async with self.service:
             if self.kind != "streaming":
                 return await client.call_json(self.kind, request) if is_value else json.loads(await client.call(self.kind, request))
-            item = request if not is_value or shapes.is_record(request) else outgoing.to_json(request)
+            item = request if not is_value or shapes.is_record(request) else json_of(request)
             return [json.loads(one) async for one in client.stream(self.kind, [item])][0]
 
     def _directly(self, request):
@@ -99,7 +117,7 @@ class Method:
         runner, client = self.loop
         if not LONG or next(_TURNS) % 10 == 0:
             return runner.run(self._through_node(client, request, is_value))
-        return self._directly(outgoing.to_json(request) if is_value else request)
+        return self._directly(json_of(request) if is_value else request)
 
 
 def holds(prop):
@@ -129,7 +147,7 @@ def wrong_requests_take_little_memory():
         note(f"{name}, {size} bytes: right {right[1]:.3f} s and {right[2]:.0f} MiB, wrong {wrong[1]:.3f} s and {wrong[2]:.0f} MiB")
         check(right[0] and wrong[0], f"{name}: the wrong verdict")
         dear += [name] * (wrong[2] > 3 * right[2] + 2)
-        dear += [name] * any(now[2] > 15 * then[2] + 2 for now, then in zip((right, wrong), before.get(name, ()), strict=False))
+        dear += [name] * any(now[2] > 12 * (then[2] + FREE_HEAP_MIB) for now, then in zip((right, wrong), before.get(name, ()), strict=False))
         before[name] = right, wrong
     check(not dear, f"too much memory: {dear}")
 
@@ -157,7 +175,7 @@ def requests_are_judged_as_pydantic_does(loop):
     """but numbers that are not finite, and lone surrogates, are refused"""
     def prop(draw):
         shape, kind = draw(shapes.with_records(2)), draw(KINDS)
-        text = json.dumps(shapes.mutated(json.loads(outgoing.to_json(draw(shape.values))), draw))
+        text = json.dumps(shapes.mutated(json.loads(json_of(draw(shape.values))), draw))
         request = text.encode() + draw(st.sampled_from([b"", b" " * 20_000]))  # a large one takes another way
         try:
             json.dumps(json.loads(text), allow_nan=False, ensure_ascii=False).encode()
@@ -198,7 +216,8 @@ def results_have_only_declared_fields(loop):
         except rpcnet.Internal:
             check(used & {"NaN", "dict", "deque", "more keys"} or (has_array and "bytes" in used), f"{kind}: {value!r} cannot be sent with {used}")
             return "failed"
-        check(f'"{shapes.PRIVATE}"' not in json.dumps(sent) and not _has_null_in_array(sent), f"{kind}: {shape.hint} with {used} gives {sent}")
+        check(f'"{shapes.PRIVATE}"' not in json.dumps(sent), f"an undeclared field: {kind}: {shape.hint} with {used} gives {sent}")
+        check(not _has_null_in_array(sent), f"null for NaN: {kind}: {shape.hint} with {used} gives {sent}")
         if not has_array and used <= {"exact", "subclass", "bytes"}:
             wanted = pydantic.TypeAdapter(shape.hint).dump_python(value, mode="json", by_alias=True)
             check(sent == wanted, f"{kind}: {sent} in place of {wanted}")
