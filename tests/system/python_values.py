@@ -12,6 +12,7 @@ example: tests/system/python_values.py --newest values_arrive
 """
 import asyncio
 import functools
+import gc
 import itertools
 import json
 import math
@@ -120,6 +121,13 @@ class Method:
         return self._directly(json_of(request) if is_value else request)
 
 
+def forget_classes():
+    """Each check of a subclass in pydantic 2.10 visits all models that are still alive."""
+    for cache in (one for one in gc.get_objects() if isinstance(one, functools._lru_cache_wrapper) and one is not _recorder):
+        cache.cache_clear()
+    gc.collect()
+
+
 def holds(prop):
     """Runs prop(draw), which returns the kind of its case. Returns how often each kind has come."""
     counts = {}
@@ -134,6 +142,7 @@ def holds(prop):
         settings = hypothesis.settings(max_examples=BATCH, deadline=None, database=None, suppress_health_check=list(hypothesis.HealthCheck),
                                        phases=[hypothesis.Phase.generate], report_multiple_bugs=False)
         hypothesis.seed(seed)(settings(hypothesis.given(st.data())(run_one)))()
+        forget_classes()
         has_progressed()
 
 

@@ -77,6 +77,7 @@ async def call_is_denied(look):
 
 
 @probe("rpc.trusted_directors", ["sha256:{sha256}"], {**CA, "rpc.access": [{**RULE, "clients": ["sha256:{sha256}"], "callers": ["dns:admin"]}]})
+@probe("rpc.access_by_caller", True, {**CA, "rpc.trusted_directors": ["sha256:{sha256}"], "rpc.access": [{**RULE, "clients": ["dns:admin"]}]})
 async def the_named_caller_is_believed(look):
     def offer_blocks(peer):
         peer._quic._configuration.alpn_protocols = ["rpcnet/1"]
