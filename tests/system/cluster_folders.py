@@ -228,7 +228,7 @@ def an_edit_hides_no_outcome(top):
     edit("gpu-1", "examples: false", "examples: true")
     for words in ("--calls", "via-directors"), ():
         done = attempt(top, *words)
-        check(done.returncode == 1 and "gpu-1/etc/rpcnet/node.yaml lacks rpc.access" in done.stderr, done.stderr)
+        check(done.returncode == bool(words) and "gpu-1/etc/rpcnet/node.yaml lacks rpc.access" in done.stderr, done.stderr)
     (top / "gpu-1/etc/rpcnet/node.yaml.new").replace(top / "gpu-1/etc/rpcnet/node.yaml")
     edit("hub", "\nrpc:", '\nrpc:\n  access: [{ method: "*", clients: [] }]')
     check("every client may call these: second" in changes(top, "--director", "second=192.0.2.2")[1], "no warning")

@@ -191,7 +191,7 @@ def forgotten_options(s):
         s.refuses(node, ["-vs", "reverse", "a"], "reverse: this method is unary: leave out --stream")
         s.refuses(node, ["--json", "reverse", "1"], "leave out --json\n")
         s.refuses(node, ["--json", "echo_stream", "1"], "leave out --json and add --stream")
-    s.refuses(s.apps, ["-s", "reverse", "a"], "--verbose may tell more")
+    s.refuses(s.apps, ["-s", "reverse", "a"], "Unknown method: reverse")
     check(s.call(s.apps, "nothing") == (1, "", "rpcnet-call: Unknown method: nothing\n"), "a hint for a method that is not there")
     s.lie({"request": "unit", "response": "u8"}, b"\x07")
     ends = pty.openpty()
