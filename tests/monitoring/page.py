@@ -26,7 +26,7 @@ if sys.argv[1:] and (len(sys.argv) != 3 or sys.argv[1] != "--pictures"):
 enter(stage="--monitoring")
 from browser import Browser  # noqa: E402
 from busy import one_place  # noqa: E402
-from demo import Demo, get, load, passes  # noqa: E402
+from demo import Demo, get, load, passes, sections  # noqa: E402
 from nodes import check, run, until  # noqa: E402
 
 PICTURES = sys.argv[2] if sys.argv[1:] else None
@@ -223,7 +223,7 @@ def shows_a_queue(demo: Demo, b: Browser) -> None:
 def shows_a_director_without_a_worker(demo: Demo, b: Browser) -> None:
     """Its calls wait, and none of them has a place. Their long name breaks only after its dot."""
     method = "ImageProcessingService.generateThumbnails"
-    node = demo.add("lonely", cluster={"enabled": True}, director={"enabled": True, "routes": [{"method": method, "tags": {"role": "none"}}]})
+    node = demo.add("lonely", cluster=sections("director")["cluster"] | {"node_id": "lonely"}, director={"enabled": True, "routes": [{"method": method, "tags": {"role": "none"}}]})
     node.start()
     b.open(f"http://{node.http}/")
     wait_for(b, "h1", "No worker")
