@@ -231,7 +231,7 @@ def shows_a_director_without_a_worker(demo: Demo, b: Browser) -> None:
         wait_for(b, "#methods", method)
         b.look(1280, "light")
         check(text_of(b, "#places .figure") in ("", "0") and "has no worker" in text_of(b, "#notices"), f"it shows {text_of(b, 'main')}")
-        lines = b.value("[...document.querySelector('#methods td').childNodes].map(n => (r => (r.selectNode(n), r.getClientRects().length))(new Range))")
+        lines = b.value("[...document.querySelector('#methods td').childNodes].filter(n => n.data).map(n => (r => (r.selectNode(n), r.getClientRects().length))(new Range))")
         check(max(lines) == 1, f"the parts of the name take {lines} lines")
         pictures(b, "lonely", [(1280, "light")])
 
