@@ -23,6 +23,7 @@ static char *write_public_parts(const struct rn_node *n, yyjson_val *status, siz
       yyjson_mut_obj_add_val(doc, root, public_parts[i], yyjson_val_mut_copy(doc, part));
   }
   yyjson_mut_obj_add_bool(doc, root, "director", n->cfg->director.enabled);
+  yyjson_mut_obj_add_uint(doc, root, "healthy_workers", n->healthy_workers);
   return rn_status_finish(doc, len);
 }
 

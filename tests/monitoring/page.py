@@ -234,6 +234,12 @@ def shows_a_director_without_a_worker(demo: Demo, b: Browser) -> None:
         lines = b.value("[...document.querySelector('#methods td').childNodes].filter(n => n.data).map(n => (r => (r.selectNode(n), r.getClientRects().length))(new Range))")
         check(max(lines) == 1, f"the parts of the name take {lines} lines")
         pictures(b, "lonely", [(1280, "light")])
+        worker = demo.add("passing", cluster=sections("worker")["cluster"] | {"node_id": "passing", "seeds": [node.addr], "tags": {"role": "none"}})
+        worker.start()
+        wait_for(b, "h1", "Serving")
+        wait_for(b, "#workers", "passing")
+        worker.stop()
+        wait_for(b, "h1", "No worker")
 
 
 CASES = [is_small_and_shows_the_node, figures_equal_those_of_rpcnetctl, fits_each_width_in_both_colours, names_no_client, shows_markup_of_a_peer_as_text,

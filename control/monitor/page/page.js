@@ -100,7 +100,7 @@ function tile(id, now, level, about, value, scale) {
 // ---- the parts of the page ----
 
 const sum = (rows, key) => rows.reduce((n, row) => n + row[key], 0);
-const lacksWorker = s => s.director && !s.workers.length;
+const lacksWorker = s => s.director && !s.healthy_workers;  // the table of workers also has those that have gone
 const certificateLeft = s => s.certificate.not_after_unix_s - s.sampled_unix_ms / 1000;
 
 function showHeader(s) {
