@@ -262,7 +262,7 @@ def socket_deleted(scene):
 
 BURSTS = """
 import concurrent.futures, sys, rpcnet
-with rpcnet.Client(sys.argv[1], ca=sys.argv[2]) as client, concurrent.futures.ThreadPoolExecutor(8) as pool:
+with rpcnet.Client(sys.argv[1], ca=sys.argv[2], server_name="localhost") as client, concurrent.futures.ThreadPoolExecutor(8) as pool:
     while True:
         for callers in 8, *[1] * 24:
             list(pool.map(lambda _: client.call("job"), range(callers)))
@@ -275,6 +275,7 @@ def bursts_wait(scene):
     director = scene.node(cluster={"enabled": True}, director={"enabled": True, "routes": [{"method": "job", "tags": {"role": "worker"}}]})
     worker = scene.node(cluster={"enabled": True, "seeds": [director.addr], "tags": {"role": "worker"}})
     scene.undo.enter_context(one_place(worker, "job", 0.03))
+    until(lambda: director.total("pool", "conns_ready") >= 1, PATIENCE_S, "the director has its worker")
     scene.background(sys.executable, "-c", BURSTS, director.addr, f"{scene.world.certs}/node.crt")
     until(lambda: director.total("forward", "calls") > 50, PATIENCE_S, "calls arrive")
     said = " ".join(finding["found"] for finding in scene.doctor(director) if finding["name"] == "latency")
