@@ -142,7 +142,8 @@ static inline void note_given(struct apps *a, struct attached *app, struct app_c
   rn_bitset_add(&a->polled, app->idx);
   if (app->in_flight++ == 0)
     app->window.down = app->window.up = (struct rn_window_pace){ 0 };
-  app->given++;
+  if (app->given++ == 0)
+    apps_outliers_first_call(a, app);
   app->fresh++;
   if (c->method->trouble != NULL)
     apps_outliers_given(c);

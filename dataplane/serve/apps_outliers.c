@@ -4,10 +4,11 @@
 
 #define KEPT_NS UINT64_C(300000000000) /* a method is forgotten after this long without an error */
 /* A process that crashes this young may do so in a loop. For LOOP_NS, its successors begin with a
- * trial, so that each of them takes only one of the waiting calls with it. */
+ * trial, so that each of them takes only one of the waiting calls with it. The trial lasts until
+ * its first call has run for TRIAL_NS, which is short because healthy slots may idle meanwhile. */
 #define YOUNG_NS UINT64_C(10000000000)
 #define LOOP_NS  UINT64_C(60000000000)
-#define TRIAL_NS UINT64_C(1000000000)
+#define TRIAL_NS UINT64_C(750000000)
 
 static void carry_out(struct app_trouble *t, struct rn_track *track, enum rn_track_change change,
                       uint64_t now_ns) {
@@ -225,5 +226,10 @@ void apps_outliers_crashed(struct apps *a, const struct attached *app) {
 
 void apps_outliers_serves(struct apps *a, const struct attached *app, const struct app_method *m) {
   if (apps_now(a) < m->loops_until_ns)
+    rn_admission_try(&a->admission, app->idx, m->loops_until_ns);
+}
+
+void apps_outliers_first_call(struct apps *a, const struct attached *app) {
+  if (rn_bitset_has(&a->admission.on_trial, app->idx))
     rn_admission_try(&a->admission, app->idx, apps_now(a) + TRIAL_NS);
 }

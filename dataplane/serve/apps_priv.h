@@ -450,6 +450,8 @@ void apps_outliers_probe_lost(struct app_call *c);
 void apps_outliers_crashed(struct apps *a, const struct attached *app);
 /* app has begun to serve m. */
 void apps_outliers_serves(struct apps *a, const struct attached *app, const struct app_method *m);
+/* app gets its first call from this lcore. */
+void apps_outliers_first_call(struct apps *a, const struct attached *app);
 /* The method has `trouble`, and a new attachment at this place. */
 void apps_outliers_renew(struct app_method *m, uint32_t idx);
 /* Frees the method's `trouble`, if it has any. */

@@ -88,20 +88,26 @@ TEST_WITH(errors_of_many_other_methods_leave_an_ejection_alone, begin_with_three
   assert_in_range(failures_in("app.echo", 10), 0, 1);
 }
 
-/* The application of three slots crashes at this age. Returns how many of three calls that have
- * waited its successor has after after_ms. */
-static uint32_t calls_of_successor(uint64_t age_ms, uint64_t after_ms) {
+/* The application of three slots crashes at this age. Its successor is idle for idle_ms, and then
+ * three calls come together. Returns how many of them it has after after_ms. */
+static uint32_t calls_of_successor(uint64_t age_ms, uint64_t idle_ms, uint64_t after_ms) {
   static struct outcome outcomes[3];
   next_places = 3;
   (void)attach_app(0);
   run_ms(age_ms);
   (void)close_app(0);
-  for (uint32_t i = 0; i < 3; i++)
+  for (uint32_t i = 0; i < 3 && idle_ms == 0; i++)
     ask("app.echo", 5, &outcomes[i]);
   turns(10);
   next_places = 3;
   struct fake_app *successor = attach_app(1);
   successor->holds = true;
+  for (uint64_t ms = 0; ms < idle_ms; ms += 1000) {
+    ask("no.such.method", 5, &outcomes[0]); /* keeps the connection open */
+    run_ms(1000);
+  }
+  for (uint32_t i = 0; i < 3 && idle_ms != 0; i++)
+    ask("app.echo", 5, &outcomes[i]);
   turns(after_ms);
   const uint32_t count = successor->count;
   while (successor->count > 0) {
@@ -112,13 +118,21 @@ static uint32_t calls_of_successor(uint64_t age_ms, uint64_t after_ms) {
 }
 
 TEST_WITH(a_successor_in_a_crash_loop_begins_with_one_call, begin, stop) {
-  assert_int_equal(calls_of_successor(100, 500), 1);
+  assert_int_equal(calls_of_successor(100, 0, 500), 1);
 }
 
 TEST_WITH(it_has_all_slots_after_a_second_although_that_call_goes_on, begin, stop) {
-  assert_int_equal(calls_of_successor(100, 1300), 3);
+  assert_int_equal(calls_of_successor(100, 0, 1300), 3);
+}
+
+TEST_WITH(a_successor_that_has_been_idle_begins_with_one_call_too, begin, stop) {
+  assert_int_equal(calls_of_successor(100, 2000, 500), 1);
+}
+
+TEST_WITH(a_crash_loop_is_forgotten_after_a_minute, begin, stop) {
+  assert_int_equal(calls_of_successor(100, 61000, 50), 3);
 }
 
 TEST_WITH(one_crash_of_an_old_process_costs_its_successor_nothing, begin, stop) {
-  assert_int_equal(calls_of_successor(11000, 50), 3);
+  assert_int_equal(calls_of_successor(11000, 0, 50), 3);
 }
