@@ -25,11 +25,11 @@ static bool passes_director(const struct harm_user *u) {
   return u->path == PATH_FORWARDED || u->path == PATH_GATEWAY;
 }
 
-/* Whether the hop that can eject the broken part for this user sees the other's results. */
-static bool is_compared(const struct workload *w, uint32_t user, uint32_t other) {
-  return is_same_method(w, user, other) &&
-         (user == other || (w->processes > 1 && w->strikes_worker == 0) ||
-          (passes_director(&w->users[user]) && passes_director(&w->users[other])));
+/* Whether the hop that can eject the broken part for this call sees the outcome of the other. */
+static bool is_compared(const struct workload *w, const struct harm_calls *calls,
+                        const struct harm_fate *fates, uint32_t call, uint32_t other) {
+  return is_same_method(w, calls->of[call].user, calls->of[other].user) &&
+         (fates[call].peer == fates[other].peer || (w->processes > 1 && w->strikes_worker == 0));
 }
 
 static bool is_slow_cluster_client(const struct harm_user *u) {
@@ -64,7 +64,7 @@ static bool precedes_comparison(const struct workload *w, const struct harm_call
   }
   for (uint32_t i = 0; i < calls->count; i++)
     results += fates[i].succeeded && fates[i].freed_ms >= from_ms && fates[i].ended_ms < at_ms &&
-               is_compared(w, user, calls->of[i].user);
+               is_compared(w, calls, fates, call, i);
   if (struck < YARDSTICK_LEARNS + w->slots) /* each method needs evidence of its own */
     return true;
   /* Otherwise a suspect pauses between its calls. */

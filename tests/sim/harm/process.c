@@ -3,6 +3,7 @@
 #include <rpcnet/app.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include "app/worker.h"
@@ -37,6 +38,12 @@ static uint32_t *running_of(struct harm_process *p, const struct job *j) {
   return &p->running[workload_pool(p->stage->w, p->stage->calls->of[j->number].user)];
 }
 
+/* The last byte of an IPv4 address with a port. */
+static uint32_t machine_of(const char *address) {
+  const char *dot = strrchr(address, '.');
+  return dot != NULL ? (uint32_t)strtoul(dot + 1, NULL, 10) : 0;
+}
+
 static void begin(struct harm_process *p, struct job *j) {
   const struct workload *w = p->stage->w;
   const struct harm_call *c = &p->stage->calls->of[j->number];
@@ -48,6 +55,7 @@ static void begin(struct harm_process *p, struct job *j) {
   f->begun_ms = harm_now_ms();
   f->freed_ms = HARM_NEVER;
   f->process = p->idx;
+  f->peer = machine_of(rpcnet_call_caller_address(j->call));
   f->was_struck = is_struck;
   j->fails = (c->is_bad || is_struck) && !hangs;
   j->due_ns = (hangs ? machine_time_ns(w->trouble_at_ms + w->trouble_ms) : machine_now_ns) +
