@@ -162,7 +162,11 @@ def run(request: Request) -> bool:
         make_environment(request)
         tests, set_up = named.jobs_of(request.wishes)
         whole = [job for job in plan.TESTS if job.suite in request.suites and job.suite != "long"]
-        whole += passes.stalest_first(plan.LONG) if "long" in request.suites else []
+        if "long" in request.suites:
+            whole += (left := passes.left_to_run(plan.LONG))
+            say(f"{len(plan.LONG) - len(left)} of {len(plan.LONG)} jobs of the suite long have passed with this code, and do not run again")
+            if not whole and not tests:
+                return True
         tests = whole + [job for job in tests if job.name not in {one.name for one in whole}]
         strays = [path for path in plan.unplanned() if "system" in request.suites]
         results = [Result(plan.program("system", path, 0)).fail("it has no line in tests/runner/plan.py") for path in strays]

@@ -56,14 +56,20 @@ def ages(jobs: Sequence[Job]) -> dict[str, float]:
 
 
 def stalest_first(jobs: Sequence[Job]) -> list[Job]:
+    """The jobs that have not passed with the code of HEAD."""
     known = ages(jobs)
-    return sorted(jobs, key=lambda job: -known[job.name])
+    return sorted((job for job in jobs if known[job.name]), key=lambda job: -known[job.name])
+
+
+def left_to_run(jobs: Sequence[Job]) -> list[Job]:
+    """A run goes on where the last one stopped. No pass holds for a tree with changes."""
+    stale = stalest_first(jobs)
+    return stale if clean_commit() is not None else stale + [job for job in jobs if job not in stale]
 
 
 def report(jobs: Sequence[Job]) -> bool:
     """Prints the jobs that have not passed with the code of HEAD. True if there are none, and the tree has no changes."""
-    passes, known = read(), ages(jobs)
-    stale = [job for job in stalest_first(jobs) if known[job.name]]
+    passes, stale = read(), stalest_first(jobs)
     for job in stale:
         print(f"{passes.get(job.name, 'never'):<12} {job.name}")
     is_clean = clean_commit() is not None

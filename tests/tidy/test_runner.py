@@ -3,6 +3,7 @@
 import contextlib
 import io
 import os
+import signal
 import subprocess
 import sys
 import tempfile
@@ -237,7 +238,22 @@ class Passes(InDirectory):
         passes.RECORD.write_text(f"{third} a\n{second} b\n{self.first} c\n0123abc d\n")
         self.plan(**dict.fromkeys("abcde", "echo ok x"))
         self.status("long")
-        self.assertEqual(Path("build/order").read_text(), "decba")
+        self.assertEqual(Path("build/order").read_text(), "decb")
+
+    def test_a_stopped_run_goes_on_where_it_stopped(self):
+        self.plan(a="echo ok x", b=f"[ -e build/again ] || {{ kill -INT {os.getpid()}; sleep 60; }}; echo ok x", c="echo ok x")
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
+        self.assertEqual(self.status("long"), 130)
+        Path("build/again").touch()
+        self.assertEqual([self.status(word) for word in ("long", "long", "--stale")], [0, 0, 0])
+        self.assertEqual(Path("build/order").read_text(), "abbc")
+
+    def test_a_tree_with_changes_runs_all_jobs(self):
+        self.plan(a="echo ok x", b="echo ok x")
+        self.status("long")
+        Path("code").write_text("changed")
+        self.status("long")
+        self.assertEqual(Path("build/order").read_text(), "abab")
 
     def test_a_stale_job_keeps_its_turn_while_it_is_built(self):
         jobs = [job("a", pace=Pace.QUIET, suite="long", needs=("crate",)), job("b", pace=Pace.QUIET, suite="long")]
