@@ -12,7 +12,7 @@ struct line {
 
 static const struct line lines[] = {
 #define RN_GW_METRIC(id, name, labels, type, help) { name, labels, type, help },
-#include "gateway/metrics.def"
+#include "schema/gateway_metrics.def"
 };
 
 static void put_line(const struct line *l, uint64_t value, struct rn_http_text *out) {

@@ -9,7 +9,7 @@
 
 enum rn_gw_metric {
 #define RN_GW_METRIC(id, name, labels, type, help) RN_GW_##id,
-#include "gateway/metrics.def"
+#include "schema/gateway_metrics.def"
   RN_GW_CODES, /* and one for each further code */
   RN_GW_METRIC_COUNT = RN_GW_CODES + RN_CODE_COUNT
 };

@@ -225,7 +225,7 @@ These rows show the resident memory of all server processes.
 
 ### The memory of a connection
 
-A connection's memory depends on {full(packet_tables.CONNECTIONS, "what it does")}. An idle connection is [packed](internals/architecture.md) only while more than half of `limits.connection_heap` is in use. Until then it takes **more memory** than in the Rust crate.
+A connection's memory depends on {full(packet_tables.CONNECTIONS, "what it does")}. An idle connection is [packed](internals/principles.md#memory) only while more than half of `limits.connection_heap` is in use. Until then it takes **more memory** than in the Rust crate.
 
 {packet_tables.state_table(packet_tables.stored())}
 

@@ -1,5 +1,9 @@
 /* control/host/cores.h: the cores of a machine, and the choice of lcores.cores: auto.
- * docs/internals/placement.md explains the rules. */
+ *
+ * auto chooses from the affinity of rpcnetd, so taskset and systemd's CPUAffinity count. A process
+ * gets no isolated core unless it asks for one. So if the affinity has none, the isolated cores of
+ * the cpuset are candidates too. cores.c ranks the candidates. The choice lasts through reloads and
+ * restarts of the data plane, unless the cpuset has lost a chosen core. */
 #pragma once
 #include "control/host/host.h"
 

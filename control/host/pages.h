@@ -1,6 +1,9 @@
 /* control/host/pages.h: predicts which huge pages the data plane gets. It follows the rule of
  * dataplane/port/eal.c: each lcore's part of the packet memory comes from its own NUMA node, and
- * what is missing there from any other. */
+ * what is missing there from any other.
+ *
+ * A container with its own cgroup namespace cannot see the limits of its parents. A login session
+ * has other limits than the node's unit, so there the machine's limits count. */
 #pragma once
 #include "control/host/cgroup.h"
 #include "control/host/cores.h"

@@ -106,7 +106,7 @@ static void build(struct args *a, const struct rn_eal_config *cfg) {
   arg(a, "--log-level=*:%s", rn_log_enabled(RN_LOG_DEBUG) ? "info" : "warning");
 }
 
-/* ---- NUMA nodes and huge pages (docs/internals/placement.md) ----
+/* ---- NUMA nodes and huge pages (docs/internals/principles.md) ----
  *
  * EAL's options -m and --socket-mem choose the page size by what the machine has free, whatever the
  * control group allows. So EAL starts without memory, and we make its heaps grow.

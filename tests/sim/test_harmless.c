@@ -1,7 +1,11 @@
 /* A healthy call never fails: well-behaved callers, routine events and one bad neighbour, with the
  * product's nodes and libraries on simulated machines. harmless/plan.c draws each seed, and
  * harmless/reference.c says which of its calls must succeed. harmless/scenarios.c has the plans
- * with names. */
+ * with names.
+ *
+ * A call must succeed if it ends within half of its deadline in the reference queue. It is excused
+ * if its service crashes or its node is cut off and it is not idempotent, or if its client's own
+ * link fails within a message. */
 #include <inttypes.h>
 #include <rpcnet/context.h>
 #include <rpcnet/status.h>

@@ -2,7 +2,11 @@
 """The history check: services and callers journal each call, while a seeded schedule disturbs a cluster, two disturbances at
 a time. tests/system/history/checker.py then judges the journals. Those of a run that fails stay in build/journals.
 
-A seed fixes the disturbances and the calls, but not how they interleave.
+A seed fixes the disturbances and the calls, but not how they interleave, so keep the journals of a failure. Search them for the
+call's ID, and compare the times with the nodes' logs beside them. --judge judges them again.
+
+tests/system/scripted/rules.py has the rules for single calls, and checker.py those for a whole run. A new rule needs a planted fault
+in tests/unit/harness/test_history.py. With --days, memory and descriptors must level off: history/days.py has that rule.
 
 example: tests/system/history.py --seed 7 --storms 2 --kinds drain,redeploy
 """

@@ -101,13 +101,14 @@ for name in rpc_throughput_rps rpc_latency_p50_us rpc_latency_p99_us rpc_cpu_usa
   check "$name is a gauge" is_type "$name" gauge
 done
 check 'rpc_latency_seconds is a histogram' is_type rpc_latency_seconds histogram
+of_node() { grep -v '^| `rpcnet_gateway_' docs/reference/metrics.md; }
 grep -o '^# TYPE [a-z0-9_]*' "$work/metrics" | cut -d ' ' -f 3 | sort >"$work/exposed"
 # shellcheck disable=SC2016 # backquotes of Markdown
-grep '^|' docs/reference/metrics.md | grep -Eo '`(rpc[a-z0-9]*|pool|cluster)_[a-z0-9_]*[`{]' | tr -d '`{' | sort -u >"$work/documented"
+grep '^|' <(of_node) | grep -Eo '`(rpc[a-z0-9]*|pool|cluster)_[a-z0-9_]*[`{]' | tr -d '`{' | sort -u >"$work/documented"
 same 'no name comes twice' "$(uniq -d "$work/exposed")" ''
 check 'docs/reference/metrics.md has these and no others' diff "$work/documented" "$work/exposed"
 # shellcheck disable=SC2016 # backquotes of Markdown
-sed -En 's/^\| (`[a-z0-9_]+` \| )?`([a-z0-9_]+)` \|( `[a-z0-9_.]+` \|| \|)? (counter|gauge|histogram) \|.*/# TYPE \2 \4/p' docs/reference/metrics.md >"$work/kinds"
+sed -En 's/^\| (`[a-z0-9_]+` \| )?`([a-z0-9_]+)` \|( `[a-z0-9_.]+` \|| \|)? (counter|gauge|histogram) \|.*/# TYPE \2 \4/p' <(of_node) >"$work/kinds"
 between 'docs/reference/metrics.md gives their kinds' "$(wc -l <"$work/kinds")" 300 1000
 same 'each kind is the one that Prometheus gets' "$(grep -vxFf "$work/metrics" "$work/kinds")" ''
 

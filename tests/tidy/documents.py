@@ -9,9 +9,8 @@ from tree import line_of
 
 FENCE = re.compile(r"^( *)```([^\n]*)\n(.*?)^ *```$", re.M | re.S)
 GENERATED = "<!-- Made from "
-PAGE_BYTES_MAX = 30_000
-HOW_TO = ("docs/guide/", "docs/operations/")
-HOW_TO_WORDS_MAX = 35_000
+MANUAL_WORDS_MAX = 70_000
+CHANGELOG_WORDS_MAX = 3_000
 ROOMS = ("attach", "bench", "cluster", "control", "dataplane", "debian", "docker", "docs", "examples", "gateway", "include", "lib", "sdk", "subprojects", "tests", "tools")
 
 
@@ -39,13 +38,13 @@ def spans(text):
 
 
 def check_volume(tree):
-    """a written page in docs has at most 30,000 bytes; guide and operations together have at most 35,000 words"""
-    for path, text in documents(tree):
-        if path.startswith("docs/") and GENERATED not in text and len(text.encode()) > PAGE_BYTES_MAX:
-            yield path, 1, f"this page has {len(text.encode())} bytes: move a topic to a page of its own"
-    words = sum(len(text.split()) for path, text in documents(tree) if path.startswith(HOW_TO))
-    if words > HOW_TO_WORDS_MAX:
-        yield "docs/index.md", 1, f"guide and operations have {words} words: cut repetition, or move details to reference or internals"
+    """the written pages in docs have at most 70,000 words together, and the changelog has at most 3,000"""
+    words = {path: len(text.split()) for path, text in documents(tree) if GENERATED not in text}
+    manual = sum(count for path, count in words.items() if path.startswith("docs/"))
+    if manual > MANUAL_WORDS_MAX:
+        yield "docs/index.md", 1, f"the written pages have {manual} words: remove what is said twice, or what a header says"
+    if words.get("CHANGELOG.md", 0) > CHANGELOG_WORDS_MAX:
+        yield "CHANGELOG.md", 1, f"it has {words['CHANGELOG.md']} words: keep only the required actions of older releases"
 
 
 # ---- links ----
@@ -127,7 +126,6 @@ def check_names(tree):
     schema, paths = Schema(tree), set(tree.paths)
     yield from names_of_doctor(tree, schema)
     known = "".join(tree.read(p) for p in tree.paths if p == "docs/reference/metrics.md" or p.startswith(("include/", "sdk/cmake/")))
-    known += " ".join(f"rpcnet_gateway_{name}" for p in paths & {"gateway/metrics.def"} for name in ("calls_total", *re.findall(r'^RN_GW_METRIC\(\w+, +"(\w+)"', tree.read(p), re.M)))
     for path, text in documents(tree):
         if GENERATED in text:
             continue

@@ -25,6 +25,8 @@ foreach name, file : {'document': 'docs/reference/alerts.md', 'rules': 'tools/mo
   test('monitoring_' + name, python, args: [files('docs.py', '../../tools/monitoring/generate'), name, files('../..' / file)], suite: 'tidy')
 endforeach
 
+test('docs_layers', python, args: [files('docs.py', 'layer_table.py'), 'layers', files('../../docs/internals/layers.md')], suite: 'tidy')
+
 # Configurations that documents show, and those of docker/.
 test('docs_configurations', python, args: [files('configurations.py'), rpcnet_control], suite: 'tidy')
 

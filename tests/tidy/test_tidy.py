@@ -158,7 +158,7 @@ WRONG = {
         {"control/a.c": 'char *help = "a key (c.md)";\n', "docs/guide/b.md": "# One\n"},
         {"control/a.c": '/* docs/b.md, "Two" */\n', "docs/b.md": "# One\n"},
     ],
-    "volume": [{"docs/a.md": "a" * 30_001}, {f"docs/{page}.md": "a " * 11_667 for page in ("guide/a", "guide/b", "operations/c")}],
+    "volume": [{"CHANGELOG.md": "a " * 3_001}, {f"docs/{page}.md": "a " * 23_334 for page in ("a", "guide/b", "internals/c")}],
     "names": [
         {"docs/a.md": "set `node.size`\n", "lib/schema/config.def": CONFIG},
         {"docs/a.md": "`quic.conns`\n", "lib/schema/metrics/quic.def": 'RN_METRIC(streams, GAUGE, "streams", "Open")\n'},

@@ -136,7 +136,8 @@ static const char intro[] =
     "| start | at the next start of the node |\n"
     "\n"
     "Some files are read again although no key changed: certificates when they are replaced\n"
-    "([operate.md](../operations/operate.md#renew-a-certificate)), and `node.secret_file` "
+    "([certificates.md](../operations/certificates.md#renew-a-certificate)), and "
+    "`node.secret_file` "
     "by `rpcnetctl secrets "
     "reload`\n"
     "([security.md](../operations/security.md)).\n";

@@ -120,6 +120,23 @@ static void write_old(void *out, const struct rn_old_metric *m) {
           rn_metric_exposed(d->group, d->name, d->kind, prometheus), d->help);
 }
 
+static void write_gateway(FILE *out) {
+  static const struct {
+    const char *name, *labels, *kind, *help;
+  } lines[] = {
+    { "calls_total", "{code=...}", "counter", "Calls that have ended, by their code" },
+#define RN_GW_METRIC(id, name, labels, kind, help) { name, labels, kind, help },
+#include "schema/gateway_metrics.def"
+  };
+  fputs("\n## The gateway\n\n`rpcnet-gateway --http` serves these metrics. [Its "
+        "limits](gateway.md#limits) explain the label `limit`.\n\n"
+        "| for Prometheus | kind | what it counts |\n|---|---|---|\n",
+        out);
+  for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++)
+    fprintf(out, "| `rpcnet_gateway_%s%s` | %s | %s |\n", lines[i].name, lines[i].labels,
+            lines[i].kind, lines[i].help[0] != '\0' ? lines[i].help : "The same");
+}
+
 void gen_metrics(FILE *out) {
   fputs(intro, out);
   fputs(watched, out);
@@ -150,6 +167,7 @@ void gen_metrics(FILE *out) {
       "| rpcnetctl stats --json | for Prometheus | what it says |\n|---|---|---|\n",
       out);
   rn_old_metrics(write_old, out);
+  write_gateway(out);
   fprintf(out, "\n## Errors\n\nThese error codes are returned by functions and appear in "
                "logs.\n\n| name | value | meaning |\n|---|---|---|\n");
 #define RN_ERR(name, value, text) fprintf(out, "| `RN_ERR_%s` | %d | %s |\n", #name, value, text);

@@ -140,7 +140,7 @@ ALERTS = [
           [Rule("ticket", "10m", limits_reached("5m", " > 0"))]),
     Alert("RpcnetCertificateExpires", f"The certificate of {NODE} has {TIME} left.",
           "The certificate in use expires within 21 days (ticket), or within 3 days (page). After that, clients refuse to connect.",
-          "[Renew the certificate](../operations/operate.md#renew-a-certificate). No connection is closed for it.",
+          "[Renew the certificate](../operations/certificates.md#renew-a-certificate). No connection is closed for it.",
           [Rule("ticket", "5m", f"{CERTIFICATE_LEFT} < 21 * {DAY_S} >= 3 * {DAY_S}"), Rule("page", "5m", f"{CERTIFICATE_LEFT} < 3 * {DAY_S}")]),
     Alert("RpcnetPartition", f"{NODE} has lost a large part of its cluster.",
           "At least two members, and at least a quarter of all, failed at about the same time. The network has probably split. "

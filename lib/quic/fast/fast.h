@@ -2,7 +2,7 @@
  *
  * With many clients, a connection has left the cache when its next packet comes, and ngtcp2 spreads
  * its state over a hundred cache lines. So such a connection leaves ngtcp2 for a while, and keeps
- * what its packets need in one block (state.h). docs/internals/fast-path.md has the rules.
+ * what its packets need in one block (state.h). docs/internals/fast-path.md is an overview.
  *
  *              fast_enter, at the end of a visit
  *     general ----------------------------------> fast
@@ -12,6 +12,10 @@
  *
  * The fast path only changes the cost. It makes no decision about loss, keys, paths or the size of
  * the congestion window. It hands the connection back before it would have to.
+ *
+ * It reads STREAM, ACK, MAX_DATA, MAX_STREAMS, PING and PADDING. ACKs, the round trip, pacing and
+ * ECN follow the rules of the general path. The congestion window keeps its size, as RFC 9002
+ * section 7.8 asks while a sender does not fill it.
  *
  * Both paths number packets, so only one may act at a time, or a nonce would be used twice. While a
  * connection is fast, nothing outside its block points to ngtcp2's state, and conn_ng hands the

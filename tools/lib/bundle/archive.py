@@ -62,7 +62,9 @@ def add_sdk(build: Build, prefix: Path, top: Path) -> None:
 
 
 def add_setup(etc: Path) -> None:
-    """Adds the files of the Debian package that belong into /etc, in a form that systemd 249 reads."""
+    """Adds the files of the Debian package that belong into /etc, in a form that systemd 249 reads.
+
+    Its set @system-service is smaller than later ones, so a unit must name each further call that its program makes, such as seccomp."""
     debian = ROOT / "debian"
     for_units = {"/usr/bin/rpcnet": f"{HOME}/bin/rpcnet", "/usr/libexec/": f"{HOME}/libexec/",
                  "^Documentation=.*": f"Documentation=file:{HOME}/share/doc/rpcnet/docs/index.md",

@@ -1,4 +1,15 @@
-"""Makes programs and libraries of this system run on an older glibc. It changes what they import, and never their code."""
+"""Makes programs and libraries of this system run on an older glibc. It changes what they import, and never their code.
+
+The alternatives, and why they are not used:
+
+  an older sysroot, zig cc   They change only our own code. Debian's DPDK, OpenSSL and libcurl import functions of glibc 2.38 too.
+  an older distribution      It has OpenSSL 3.0, and rpcnet needs 3.5. We would have to build and update OpenSSL, DPDK and more.
+  auditwheel                 It copies libraries into a wheel, but cannot lower the version of glibc that they need.
+  polyfill-glibc             Debian has no package of it, and it handles no static libraries.
+  carrying glibc             A program names its dynamic linker by an absolute path, and the host's NSS modules need the host's glibc.
+
+A new import that the tables below lack stops tools/bundle, which names it. Avoid that function, or add it to a table.
+"""
 
 import re
 import struct
