@@ -2,7 +2,7 @@
 from collections.abc import Callable
 
 from figures import Figure, count, markdown, spread
-from layout import link, section
+from layout import link, section, verdict
 from packet_loads import CASES, DRIVER_CASES, DRIVERS, STATES
 from stored import BUSY_NS, CLIENT_BUSY, EARLIER, HERE, MEMORY, NODE, Cases, Quantity, Run, Table, median, nanoseconds, octets, read
 from targets import BASELINE, PACKET_TARGETS, Found, targets, times
@@ -126,13 +126,27 @@ def driver_advice(run: Run) -> str:
 """
 
 
-def bypass_gain(run: Run) -> str:
-    """A paragraph of the README."""
-    small, kilo, large = (gain(run, "drivers", name, "frontend", "udp") for name in DRIVER_CASES)
-    if not (small and kilo and large):
+def bypass_cells(run: Run, marked: Callable[[str], str]) -> list[list[str]]:
+    """The first rows of the README's table. The peer does the same work: it is the same node on the driver udp."""
+    def cells(what: str, case: str, per_call: Callable[[str], float], show: Callable[[float], str]) -> list[str]:
+        if (ratio := gain(run, "drivers", case, "frontend", "udp")) is None:
+            return [what, "not measured", "not measured", "-"]
+        ours, theirs = (show(1e6 * per_call(who) / run["medians"]["drivers"][case][who][BUSY.key]["median"]) for who in ("frontend", "udp"))
+        return [what, ours, f"the same node on kernel sockets {theirs}", f"{marked(verdict(ratio, True))}: {with_spread(ratio)}"]
+
+    return [cells("Kernel bypassed on virtio, echo of 32 B from 1,000 clients: packets in and out, per busy second of one core", "echo",
+                  lambda who: run["medians"]["drivers"]["echo"][who]["datagrams"]["median"], count),
+            cells("The same with 100 KB from one client: Gbit of payload in each direction", "echo-100k",
+                  lambda _: 8 * DRIVER_CASES["echo-100k"].load.payload / 1e9, lambda gbit: f"{gbit:.1f}")]
+
+
+def over_the_limit(run: Run) -> str:
+    """A sentence of the README."""
+    small, large = (median(run, "virtio", case, "node", "over_limit") for case in ("echo", "echo-100k"))
+    if small is None or large is None:
         return ""
-    return (f"With the kernel bypassed on virtio, an lcore answers {times(small.median)} as many small calls in a busy second as on kernel sockets. "
-            f"The gain is {times(kilo.median)} at 1 KB, and {times(large.median)} at 100 KB ({link('Drivers', 'drivers', 'docs/benchmarks.md')}).\n\n")
+    return (f"A busy second leaves out the time in which the core polls. The first two loads take {times(small)} and {times(large)} the time of "
+            f"{link('The packet rate of one lcore', 'the cipher and DPDK alone', 'docs/benchmarks.md')}.\n\n")
 
 
 def report(run: Run) -> str:

@@ -150,9 +150,11 @@ def guide_cells(results: Results) -> list[list[str]]:
 def headline(run: Run) -> str:
     """The README's block. It has at most eight rows, each of which stands for a use."""
     results = Results(run)
-    return f"""{packet_tables.bypass_gain(packet_tables.stored())}\
-{results.table(PATH_SMALL, PATH_LARGE, BULK_TAIL, PYTHON, GATEWAY_SMALL, GATEWAY_LARGE, ATTACHED, HANDSHAKES)}
+    packets = packet_tables.stored()
+    rows = map(results.cells, (PATH_SMALL, PYTHON, GATEWAY_SMALL, GATEWAY_LARGE, ATTACHED, HANDSHAKES))
+    return f"""{markdown(TITLES, [*packet_tables.bypass_cells(packets, marked), *rows])}
 
+{packet_tables.over_the_limit(packets)}\
 These are [medians and ranges](docs/benchmarks.md#method) from a virtual machine with {results.machines()}. \
 The CPU time of all processes that serve a call counts, and ratios depend on the machine. {AT_SATURATION}
 """
