@@ -226,7 +226,8 @@ void apps_outliers_crashed(struct apps *a, const struct attached *app) {
 
 void apps_outliers_serves(struct apps *a, const struct attached *app, const struct app_method *m) {
   if (apps_now(a) < m->loops_until_ns)
-    rn_admission_try(&a->admission, app->idx, m->loops_until_ns);
+    rn_admission_try(&a->admission, app->idx,
+                     app->given == 0 ? m->loops_until_ns : apps_now(a) + TRIAL_NS);
 }
 
 void apps_outliers_first_call(struct apps *a, const struct attached *app) {

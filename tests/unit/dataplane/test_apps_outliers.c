@@ -129,6 +129,28 @@ TEST_WITH(a_successor_that_has_been_idle_begins_with_one_call_too, begin, stop) 
   assert_int_equal(calls_of_successor(100, 2000, 500), 1);
 }
 
+TEST_WITH(a_method_that_it_adds_later_does_not_prolong_its_trial, begin, stop) {
+  static struct outcome outcomes[3];
+  next_places = 3;
+  (void)attach_app(0);
+  (void)close_app(0);
+  for (uint32_t i = 0; i < 3; i++)
+    ask("app.echo", 5, &outcomes[i]);
+  next_places = 3;
+  struct fake_app *successor = open_app(1);
+  successor->holds = true;
+  serve_method(1, 7, RN_ATTACH_UNARY, "app.echo", false, RN_OK);
+  turns(100);
+  assert_int_equal(successor->count, 1);
+  serve_method(1, 8, RN_ATTACH_STREAMING, "app.items", false, RN_OK);
+  turns(1300);
+  assert_int_equal(successor->count, 3);
+  while (successor->count > 0) {
+    fake_end(successor, fake_any(successor), RN_UP_REPLY, "");
+    turns(10);
+  }
+}
+
 TEST_WITH(a_crash_loop_is_forgotten_after_a_minute, begin, stop) {
   assert_int_equal(calls_of_successor(100, 61000, 50), 3);
 }
