@@ -163,7 +163,7 @@ def run(request: Request) -> bool:
         tests, set_up = named.jobs_of(request.wishes)
         whole = [job for job in plan.TESTS if job.suite in request.suites and job.suite != "long"]
         if "long" in request.suites:
-            whole += (left := passes.left_to_run(plan.LONG))
+            whole += (left := passes.left_to_run(plan.LONG) if request.rounds == 1 else plan.LONG)
             say(f"{len(plan.LONG) - len(left)} of {len(plan.LONG)} jobs of the suite long have passed with this code, and do not run again")
             if not whole and not tests:
                 return True
