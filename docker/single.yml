@@ -11,7 +11,7 @@ services:
     volumes:
       - ./config/single.yaml:/etc/rpcnet/node.yaml:ro
       - ./tls:/etc/rpcnet/tls:ro
-      # its sockets, for programs in other containers that serve methods (docs/quickstart.md)
+      # its sockets, for programs in other containers that serve methods (docs/operations/topologies.md)
       - run:/run/rpcnet
     stop_grace_period: 3615s
     networks:

@@ -1,4 +1,4 @@
-# The node of docker/virtio.yml. docs/operations/install.md explains the driver, docs/reference/configuration.md has
+# The node of docker/virtio.yml. docs/operations/drivers.md explains the driver, docs/reference/configuration.md has
 # every key and its default.
 node:
   name: virtio

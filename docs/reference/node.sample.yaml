@@ -135,7 +135,7 @@ port:
   # number from 64 to 8192.
   # tx_descriptors: 1024
   # Whether driver af_packet attaches its BPF program: an XDP program, or on a veth a socket filter.
-  # It drops blocked sources and floods before they cost the node any time (install.md). Allowed:
+  # It drops blocked sources and floods before they cost the node any time (drivers.md). Allowed:
   # auto, off, required.
   # bpf: auto
   # How frames get from the card to the node with driver af_xdp. Allowed: auto, copy, zero_copy,

@@ -96,6 +96,10 @@ docker rm -f "$(client)" >/dev/null
 wait $!
 virtio bench latency --warmup 0 --duration 1 --quiet >"$work/bench" 2>"$log"
 same 'and its calls are answered' "$? $(grep -c '^errors  *0 ' "$work/bench")" '0 1'
+if [ -n "${RPCNET_TIMED:-}" ]; then # the search needs a quiet machine
+  virtio bench capacity --loss 0,0.5 --payload 1000 --link-speed 10G --duration 0.5 --confirm 1 --json >"$work/bench" 2>"$log"
+  same 'a line-rate report has NDR and PDR' "$? $(grep -o '"goal": *"[NP]DR"' "$work/bench" | wc -l)" '0 2'
+fi
 
 echo '# a director before workers on the published crate'
 if [ ! -x build/interop-target/release/example-worker ]; then

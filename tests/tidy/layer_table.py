@@ -14,7 +14,7 @@ INTRO = """# Layers
 
 <!-- Made from tests/tidy/layers.py by tools/gen-docs: do not edit. -->
 
-A layer may include its own headers, those of `lib/schema`, and those of the layers beside it.
+A layer may include its own headers, those of `lib/schema`, and those of the layers in its last column.
 
 | layer | sans-IO | includes |
 |---|---|---|"""
