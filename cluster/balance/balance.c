@@ -412,7 +412,6 @@ static void balance_begin(struct rn_bal *b, uint32_t idx, const struct rn_bal_as
     it->moved_ns = ask->now_ns;
   if (may_batch(b, ask))
     t->among = it->open_count < UINT16_MAX ? (uint16_t)(it->open_count + 1) : UINT16_MAX;
-  b->stats.uncounted += !t->counted;
   it->open_count++;
   b->open_count++;
   b->in_flight++;

@@ -154,7 +154,6 @@ struct rn_bal_stats {
   uint64_t lacking;   /* times that a worker was left out of a method because it lacks it */
   uint64_t forgotten; /* errors not tracked, or counts dropped: RN_BAL_METHODS, RN_BAL_RECORDS */
   uint64_t gone;      /* calls that ended after their worker had left the snapshot */
-  uint64_t uncounted; /* calls whose slot already belonged to another worker */
 };
 
 /* Defaults: decay_ns 1 s, outlier as rn_outlier_defaults, all else 0. */

@@ -65,7 +65,6 @@ void rn_load_claim(struct rn_load *l, uint32_t slot, uint64_t key) {
   struct rn_load_slot *s = &l->slot[slot];
   if (s->key == key)
     return;
-  l->taken_over += s->open_count > 0;
   s->key = key;
   s->open_count = s->slow_count = 0;
   s->generation++;
@@ -86,10 +85,8 @@ bool rn_load_begin(struct rn_load *l, uint32_t slot, uint64_t key, bool may_be_s
 
 void rn_load_end(struct rn_load *l, uint32_t slot, bool may_be_slow, uint32_t generation) {
   struct rn_load_slot *s = &l->slot[slot];
-  if (s->generation != generation) {
-    l->stale++;
+  if (s->generation != generation) /* another worker has got the slot */
     return;
-  }
   RN_ASSERT(s->open_count > 0);
   s->open_count--;
   s->slow_count -= may_be_slow;

@@ -43,8 +43,6 @@ struct rn_load {
     _Alignas(64) _Atomic uint64_t both; /* open calls; above them, the lcores with a slow call */
   } *sums;
   uint32_t lcores, slots;
-  uint64_t taken_over; /* slots that another worker got while calls were open */
-  uint64_t stale;      /* calls that ended after another worker had got the slot */
   struct rn_load_slot slot[];
 };
 

@@ -443,8 +443,10 @@ static void a_reused_slot_is_not_counted(void **state) {
   struct rn_bal_ask ask = { 0 };
   some_start(&s, &cfg, 1, 1);
   rn_load_claim(s.load, 0, 12345);
-  assert_int_equal(some_call(&s, &ask, RN_BAL_GOOD), 0);
-  assert_int_equal(rn_bal_stats(s.b)->uncounted, 1);
+  struct rn_bal_ticket t;
+  assert_int_equal(some_pick(&s, &ask, &t), 0);
+  assert_int_equal(rn_load_sum(s.load, 0), 0);
+  rn_bal_done(s.b, &t, RN_BAL_GOOD, ask.now_ns);
   assert_int_equal(rn_load_check(s.load), RN_OK);
   some_stop(&s);
 }

@@ -69,11 +69,9 @@ static void a_slot_with_a_new_owner_counts_anew(void **state) {
   assert_int_equal(rn_load_sum(l, 3), 1);
   rn_load_claim(l, 3, 2);
   assert_int_equal(rn_load_sum(l, 3), 0);
-  assert_int_equal(l->taken_over, 1);
   assert_false(rn_load_begin(l, 3, 1, false, &now));
   assert_true(rn_load_begin(l, 3, 2, false, &now));
   rn_load_end(l, 3, false, old);
-  assert_int_equal(l->stale, 1);
   assert_int_equal(rn_load_sum(l, 3), 1);
   rn_load_end(l, 3, false, now);
   assert_int_equal(rn_load_sum(l, 3), 0);
