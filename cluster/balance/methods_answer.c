@@ -247,6 +247,13 @@ bool rn_bal_watches(struct rn_bal *b, const struct rn_bal_ticket *t, uint64_t no
   return m != NULL && (m->answers.errors > 0 || m->lateness.crowded_to_ns != 0);
 }
 
+bool rn_bal_regrets(struct rn_bal *b, const struct rn_bal_ticket *t, uint64_t now_ns) {
+  const struct item *it = b->eligible > 1 && rn_bal_watches(b, t, now_ns) ? item_of(b, t) : NULL;
+  const struct record *r = it ? record_find(b, method_find(b, t->method, now_ns), it) : NULL;
+  return r != NULL && r->track.errors_in_row >= RN_ERRORS_LEAST && t->begin_ns < r->used_ns &&
+         (r->track.suspect || r->track.outlier.state == RN_OUTLIER_OUT);
+}
+
 void rn_bal_heard(struct rn_bal *b, const struct rn_outcome *o) {
   const uint32_t idx = b->snapshot != NULL ? rn_worker_set_find(b->snapshot, o->peer) : 0;
   if (b->snapshot == NULL || idx == b->snapshot->count)

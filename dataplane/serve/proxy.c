@@ -258,6 +258,13 @@ static void note_refuser(struct rn_proxy *f, const struct rn_bal_ticket *t) {
   f->refusers[0] = (struct refuser){ t->key, t->method, rn_wheel_now(f->wheel) };
 }
 
+static bool on_regrets(void *ctx, uint32_t worker) {
+  struct rn_proxy *f = ctx;
+  const struct slot *s = rn_slab_at(f->slots, worker);
+  return !s->to_leaver &&
+         rn_bal_regrets(f->routes[s->route].bal, &s->ticket, rn_wheel_now(f->wheel));
+}
+
 static bool on_replied(void *ctx, uint32_t worker, const struct rn_forward_reply *r) {
   struct rn_proxy *f = ctx;
   struct slot *s = rn_slab_at(f->slots, worker);
@@ -280,6 +287,8 @@ static bool on_replied(void *ctx, uint32_t worker, const struct rn_forward_reply
       : r->is_answer ? RN_BAL_RESULT
                      : rn_bal_reply_of_error(b, &s->ticket, r->text, r->text_bytes);
   count_error(f, s, reply, r->code);
+  if (reply == RN_BAL_ERROR && on_regrets(f, worker))
+    rn_forward_recall(f->forward);
   if (r->code == RPCNET_CODE_RESOURCE_EXHAUSTED && !r->is_answer &&
       rn_wire_is_overloaded(r->text, r->text_bytes))
     rn_meter_refused(&f->meters.of[s->meter_idx]);
@@ -309,6 +318,7 @@ static void on_ended(void *ctx, uint32_t worker, enum rn_forward_outcome how, ui
     [RN_FORWARD_LATE] = RN_BAL_LATE,
     [RN_FORWARD_TURNED_BACK] = RN_BAL_CANCELLED,
     [RN_FORWARD_DROPPED] = RN_BAL_GIVEN_UP,
+    [RN_FORWARD_RECALLED] = RN_BAL_CANCELLED,
   };
   struct rn_proxy *f = ctx;
   struct slot *s = rn_slab_at(f->slots, worker);
@@ -325,8 +335,7 @@ static void on_ended(void *ctx, uint32_t worker, enum rn_forward_outcome how, ui
     rn_meter_code(&f->meters.of[s->meter_idx], RPCNET_CODE_DEADLINE_EXCEEDED);
   if (latency_ns != 0)
     rn_bal_answered(b, &s->ticket, s->ticket.begin_ns + latency_ns);
-  const bool failed =
-      how != RN_FORWARD_ANSWERED && how != RN_FORWARD_DROPPED && how != RN_FORWARD_TURNED_BACK;
+  const bool failed = outcomes[how] == RN_BAL_BAD || how == RN_FORWARD_LATE;
   const uint64_t ejections = how != RN_FORWARD_ANSWERED ? rn_bal_stats(b)->ejected : 0;
   if (rn_bal_is_silence(&s->ticket, outcomes[how]))
     tell_outcome(f, s, RN_BAL_SILENCE);
@@ -375,6 +384,7 @@ static const struct rn_forward_ops ops = { .route = on_route,
                                            .ended = on_ended,
                                            .may_retry = on_retry,
                                            .replied = on_replied,
+                                           .regrets = on_regrets,
                                            .reported = on_reported,
                                            .answered = on_answered,
                                            .watch = on_watch };

@@ -106,6 +106,9 @@ void rn_quic_conn_tell_silent(struct rn_quic_conn *c, enum rn_quic_verdict verdi
 
 /* Whether the peer has acknowledged or answered any part of s. Slow. */
 bool rn_quic_stream_is_acknowledged(const struct rn_quic_stream *s);
+/* The bytes at the end of the queue of s that no packet has carried yet. After a reset of s, its
+ * peer never gets them. */
+uint64_t rn_quic_stream_unsent(const struct rn_quic_stream *s);
 
 /* ---- private to lib/quic ---- */
 

@@ -448,6 +448,10 @@ bool rn_rpc_client_is_acknowledged(const struct rn_rpc_client_call *call) {
   return call->s == NULL || rn_quic_stream_is_acknowledged(call->s);
 }
 
+bool rn_rpc_client_is_unsent(const struct rn_rpc_client_call *call) {
+  return call->s != NULL && !call->streaming && rn_quic_stream_unsent(call->s) > 0;
+}
+
 uint32_t rn_rpc_client_calls(const struct rn_rpc_client *v) { return rn_slab_in_use(v->calls); }
 
 uint64_t rn_rpc_client_call_limit(const struct rn_rpc_client *v) {

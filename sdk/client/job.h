@@ -129,6 +129,9 @@ void rn_job_broke(struct rn_job *job, struct rn_rpc_client_call *ended,
 /* After a connection has ended: retries each of its jobs, or fails it. */
 void rn_jobs_on_closed(struct rpcnet_client *cl, const struct rn_quic_conn *conn,
                        const struct rn_quic_close *why);
+/* Takes unary calls back from workers that have begun to fail, if their last byte has not left.
+ * Each call moves only once. Not from within events of the client. */
+void rn_jobs_recall(struct rpcnet_client *cl);
 /* Moves the jobs of a silent connection that may run twice and can go elsewhere. With may_fail, it
  * takes the other unary calls that the server has never acknowledged as lost. Returns whether any
  * job remains on the connection. Not from within events of the client; it may run functions of the

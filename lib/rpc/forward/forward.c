@@ -101,6 +101,7 @@ int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forw
   rn_slab_init(base + l.chunks, RN_FORWARD_BUFFER_BYTES, p->limits.buffers, &f->chunks);
   rn_list_init(&f->calls);
   rn_list_init(&f->smalls);
+  rn_timer_init(&f->recall, recall_on_timer);
   const struct rn_share_config calls = { .total = p->limits.calls,
                                          .holders = p->limits.conns,
                                          .make_room = rn_quic_make_room,
@@ -198,6 +199,7 @@ void call_init(struct fwd_call *k, struct rn_forward *f, struct rn_forward_route
   k->repeats = terms.repeats;
   k->leavers = LEAVERS_NOW;
   k->met_older = k->may_have_run = k->counted = k->has_empty = k->has_flow = false;
+  k->was_recalled = false;
   k->request = REQUEST_PARTIAL;
   k->response = RESPONSE_AWAITED;
   k->place = PLACE_PLAIN;

@@ -98,6 +98,7 @@ enum rn_forward_outcome {
   RN_FORWARD_BROKEN,      /* a whole unary request was reset, or the connection was lost */
   RN_FORWARD_LATE,        /* try_timeout_ns, timeout_ns or the caller's deadline */
   RN_FORWARD_TURNED_BACK, /* the worker had no place */
+  RN_FORWARD_RECALLED,    /* by rn_forward_recall, before the worker had the whole request */
   /* Says nothing about the worker. The client gave up, never finished its request or did not read
    * the answer. Or a streaming call was reset, another worker was faster, or we had no room. */
   RN_FORWARD_DROPPED,
@@ -170,6 +171,9 @@ struct rn_forward_ops {
   /* Tells what a worker answers, before `ended`. Returns true if the worker lacks the
    * method. May be NULL. */
   bool (*replied)(void *ctx, uint32_t worker, const struct rn_forward_reply *r);
+  /* Whether the worker has turned out to fail the call's method since it was picked. May be NULL if
+   * the owner never calls rn_forward_recall. */
+  bool (*regrets)(void *ctx, uint32_t worker);
   /* Tells a worker's load report, before `ended`. May be NULL. */
   void (*reported)(void *ctx, uint32_t worker, uint32_t open_calls, uint64_t latency_ns);
   /* The end of an answer was passed on. May be NULL. */
@@ -225,6 +229,10 @@ void rn_forward_reroute(struct rn_forward *f);
 
 /* The workers, or their methods, have changed. */
 void rn_forward_changed(struct rn_forward *f);
+
+/* rn_forward_ops.regrets may have become true. With the next timers, such calls go to another
+ * worker if their request has not left yet. It may be called from within the ops. */
+void rn_forward_recall(struct rn_forward *f);
 
 /* rn_forward_ops.pick_leaver may have a worker for calls that wait, from now until then. */
 void rn_forward_try_leavers(struct rn_forward *f, uint64_t until_ns);

@@ -5,6 +5,7 @@
  *   forward_time.c   the route's timeout, and what counts as progress
  *   forward_try.c    tries: workers are chosen, reached, replaced
  *   forward_marks.c  which tries may be repeated
+ *   forward_recall.c takes requests back from a worker that fails
  *   forward_queue.c  calls that wait for a place, and their claims
  *   forward_pump.c   passes on bytes
  *   forward_credit.c gives credit for them
@@ -225,6 +226,7 @@ struct fwd_call {
   bool counted;         /* in route->in_flight */
   bool has_empty;       /* the request has an empty item */
   bool has_flow;        /* `flow` is initialised */
+  bool was_recalled;
   struct fwd_try tries[TRIES_AT_ONCE];
   struct fwd_chunk small;         /* its bytes are small_bytes */
   struct fwd_chunk small_context; /* its bytes are context_bytes */
@@ -297,6 +299,7 @@ struct rn_forward {
   bool drains;
   uint64_t leavers_ns;       /* when rn_forward_try_leavers last looked at the waiting calls */
   uint64_t leavers_until_ns; /* there is no draining worker after this */
+  struct rn_timer recall;
   struct rn_marks marks;
   struct fwd_caller {
     uint32_t chunks;
@@ -508,6 +511,9 @@ bool try_is_live(const struct fwd_try *t);
 /* Whether t has a stream that takes more of the request. */
 bool try_listens(const struct fwd_try *t);
 
+/* forward_recall.c */
+void recall_on_timer(struct rn_timer *timer);
+
 /* forward_marks.c */
 struct fwd_terms marks_terms(const struct rn_forward *f, const struct rn_forward_route *r,
                              const struct rn_rpc_arrival *a);
@@ -535,6 +541,8 @@ static inline bool try_may_repeat(const struct fwd_try *t) {
 
 /* forward_queue.c */
 extern const struct rn_dispatch_ops fwd_dispatch_ops;
+/* Visits the calls that are queued, or else all others. act may end any call, not only its own. */
+void call_for_each(struct rn_forward *f, bool queued, void (*act)(struct fwd_call *k));
 /* Fills in k->job, once. first: as in try_begin. */
 void queue_make_job(struct fwd_call *k, const struct fwd_first *first);
 /* The call has no try, and waits for a place. */

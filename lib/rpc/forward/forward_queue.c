@@ -260,8 +260,7 @@ enum rn_reason queue_judge(struct fwd_call *k) {
 
 /* ---- reloads and drains ---- */
 
-/* act may end any call, not only its own. */
-static void for_each_waiting(struct rn_forward *f, void (*act)(struct fwd_call *k)) {
+void call_for_each(struct rn_forward *f, bool queued, void (*act)(struct fwd_call *k)) {
   struct rn_list left;
   rn_list_init(&left);
   rn_list_append(&left, &f->calls);
@@ -270,7 +269,7 @@ static void for_each_waiting(struct rn_forward *f, void (*act)(struct fwd_call *
     rn_list_remove(&k->node);
     rn_list_push_back(&f->calls, &k->node);
     call_enter(k);
-    if (k->place == PLACE_QUEUED)
+    if ((k->place == PLACE_QUEUED) == queued)
       act(k);
     call_leave(k);
   }
@@ -306,7 +305,7 @@ static void reroute(struct fwd_call *k) {
   queue_wait(k);
 }
 
-void rn_forward_reroute(struct rn_forward *f) { for_each_waiting(f, reroute); }
+void rn_forward_reroute(struct rn_forward *f) { call_for_each(f, true, reroute); }
 
 static void try_leaver_again(struct fwd_call *k) {
   if (k->leavers == LEAVERS_LATER)
@@ -318,13 +317,13 @@ void rn_forward_try_leavers(struct rn_forward *f, uint64_t until_ns) {
   if (rn_dispatch_is_idle(f->dispatch) || forward_now(f) < f->leavers_ns + RN_QUEUE_LOOK_NS)
     return;
   f->leavers_ns = forward_now(f);
-  for_each_waiting(f, try_leaver_again);
+  call_for_each(f, true, try_leaver_again);
   rn_dispatch_changed(f->dispatch);
 }
 
 void rn_forward_drain(struct rn_forward *f) {
   f->drains = true;
-  for_each_waiting(f, give_back);
+  call_for_each(f, true, give_back);
 }
 
 /* ---- claims ---- */

@@ -134,6 +134,9 @@ bool rn_cluster_client_send(struct rn_cluster_client *c) {
   if (rn_cluster_client_now(c) - c->stepped_ns > PAUSE_NS)
     catch_up(c);
   rn_watch_ask(c);
+  if (c->regrets)
+    rn_jobs_recall(c->cl);
+  c->regrets = false;
   const bool placed = rn_place_jobs(c);
   return rn_workers_send(c) || placed;
 }

@@ -109,6 +109,7 @@ struct rn_cluster_client {
   struct rn_timer alarm; /* makes a turn at the next time that something may be due */
   uint64_t alarm_ns;     /* 0: not set */
   bool rang;
+  bool regrets;        /* rn_place_regrets may have become true for jobs that are sent */
   uint64_t stepped_ns; /* the last step of the client */
 };
 
@@ -127,6 +128,7 @@ struct rn_choice {
   bool timed_out;               /* the worker has answered that the call's time is over */
   bool dialled;                 /* it has had to wait for a connection to its worker */
   bool to_leaver;               /* its worker is a leaver, and has given no ticket */
+  bool was_recalled;            /* rn_jobs_recall has moved it */
   struct rn_again *again;       /* NULL: it was not refused, and has met no line */
   struct rn_pool_of_tags *pool; /* that has given the ticket; NULL: there is no ticket */
   struct rn_bal_ticket ticket;
@@ -246,6 +248,8 @@ void rn_place_starved(struct rn_cluster_client *c, const struct rn_job *job);
 void rn_place_bind(struct rn_job *job, struct rn_worker *w);
 /* Tells the balancer what the worker of the choice's ticket has answered. */
 void rn_place_tell(struct rn_cluster_client *c, struct rn_choice *choice, enum rn_bal_reply reply);
+/* rn_bal_regrets for the choice's ticket. */
+bool rn_place_regrets(struct rn_cluster_client *c, const struct rn_choice *choice);
 /* Whether the job should ask its worker for a load report. */
 bool rn_place_wants_load(const struct rn_choice *choice);
 /* The worker has sent a block. Call this before the two functions below, and rn_place_undo. */

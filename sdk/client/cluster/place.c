@@ -407,8 +407,15 @@ bool rn_place_jobs(struct rn_cluster_client *c) {
 
 /* ---- answers ---- */
 
+bool rn_place_regrets(struct rn_cluster_client *c, const struct rn_choice *choice) {
+  return choice->pool != NULL &&
+         rn_bal_regrets(choice->pool->bal, &choice->ticket, rn_cluster_client_now(c));
+}
+
 void rn_place_tell(struct rn_cluster_client *c, struct rn_choice *choice, enum rn_bal_reply reply) {
   rn_bal_replied(choice->pool->bal, &choice->ticket, reply, rn_cluster_client_now(c));
+  if (reply == RN_BAL_ERROR && rn_place_regrets(c, choice))
+    c->regrets = c->rang = true;
 }
 
 bool rn_place_wants_load(const struct rn_choice *choice) {

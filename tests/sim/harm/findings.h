@@ -101,4 +101,10 @@ static const struct finding {
   { "workers_on_a_slow_link_are_not_down",
     "workers=3 slots=2 hides_slots=1 0.calls=80 0.path=2 0.streams=1 0.job_ms=10000 "
     "0.patience_ms=300000 0.link_bytes_s=8000" },
+  { "a_cluster_client_takes_uploads_back_from_a_broken_worker",
+    "workers=2 processes=2 trouble=2 trouble_ms=30000 strikes_worker=1 0.calls=150 0.at_ms=20000 "
+    "0.path=2 0.bytes=20000 0.link_bytes_s=1000000" },
+  { "a_director_takes_uploads_back_from_a_broken_worker",
+    "directors=2 workers=2 processes=2 trouble=2 trouble_ms=120000 strikes_worker=1 0.calls=300 "
+    "0.at_ms=20000 0.patience_ms=300000 0.bytes=20000 0.link_bytes_s=1000000" },
 };

@@ -43,14 +43,12 @@ static bool precedes_comparison(const struct workload *w, const struct harm_call
                                 const struct harm_fate *fates, uint32_t call) {
   const uint32_t user = calls->of[call].user;
   const struct harm_user *u = &w->users[user];
-  /* A cluster client chooses the worker before the call crosses its link. A director chooses at
-   * the first bytes, and only a large request can still be turned back after that. On a quick link,
-   * a cluster client's batch is on its way until shortly after the link could have carried it. */
+  /* A request whose last byte has left cannot be taken back, unless it is large enough to need a
+   * slot first. A batch is on its way until shortly after the link could have carried it. */
   const struct harm_call *c = &calls->of[call];
-  const bool is_in_batch = u->path == PATH_CLUSTER && u->bytes > 0 && u->gap_ms == 0 &&
-                           fates[call].begun_ms <= c->ready_ms + SLOW_MS;
-  const bool is_bound = u->path != PATH_DIRECT && u->streams == 0 && u->bytes <= FIRST_WINDOW &&
-                        (is_in_batch || c->ready_ms > c->at_ms + SLOW_MS);
+  const bool is_bound = u->path != PATH_DIRECT && u->streams == 0 && u->bytes > 0 &&
+                        u->bytes <= FIRST_WINDOW && u->gap_ms == 0 &&
+                        fates[call].begun_ms <= c->ready_ms + SLOW_MS;
   const uint32_t way_ms = is_bound                  ? fates[call].begun_ms - calls->of[call].at_ms
                           : u->path == PATH_CLUSTER ? IN_FLIGHT * 1000 / u->link_bytes_s
                                                     : 0;

@@ -51,6 +51,7 @@ static void begin(struct harm_process *p, struct job *j) {
   const bool hangs = is_struck && w->trouble == HARM_HANGS;
   struct harm_fate *f = &p->stage->record->of[j->number];
   machine_trace("call %u of user %u begins in process %u", j->number, c->user, p->idx);
+  must(f->begun_ms != HARM_NEVER, "a call runs twice, though no method is idempotent");
   ++*running_of(p, j);
   f->begun_ms = harm_now_ms();
   f->freed_ms = HARM_NEVER;

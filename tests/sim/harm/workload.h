@@ -74,7 +74,7 @@ struct harm_calls {
 
 /* The outcome of a call. A time is HARM_NEVER if that has not happened. */
 struct harm_fate {
-  uint32_t begun_ms, freed_ms, ended_ms; /* the first two by its last handler */
+  uint32_t begun_ms, freed_ms, ended_ms; /* the first two by its handler */
   uint32_t process;
   uint32_t peer; /* the machine from which that handler got it: a director, or the caller */
   bool succeeded, was_struck, was_cut;

@@ -1,0 +1,40 @@
+/* lib/rpc/forward/forward_recall.c: takes requests back from a worker that has begun to fail.
+ *
+ * A worker is chosen at a request's first bytes. If many requests are uploaded side by side, all of
+ * them have their worker before its first error comes. But a unary handler begins only with the
+ * last byte, so a request whose last byte has not left can still go to another worker. */
+#include "quic/liveness.h"
+#include "rpc/forward/forward_priv.h"
+
+static bool is_unsent(const struct fwd_try *t) {
+  const struct fwd_call *k = t->call;
+  const uint64_t unsent = t->s != NULL ? rn_quic_stream_unsent(t->s) : 0;
+  return !call_is_whole(k) || t->sent < call_request_bytes(k) + unsent;
+}
+
+/* A hedged call has another worker already. Once is enough, or peers that fail alike would pass
+ * each request back and forth. */
+static bool may_recall(const struct fwd_call *k) {
+  return k->kind == RN_HANDLER_UNARY && k->response == RESPONSE_AWAITED && !k->was_recalled &&
+         k->replay != REPLAY_NONE && try_is_live(&k->tries[0]) != try_is_live(&k->tries[1]);
+}
+
+static void recall(struct fwd_call *k) {
+  struct fwd_try *t = k->last;
+  if (!may_recall(k) || !try_is_live(t) || !k->f->ops->regrets(k->f->ctx, t->worker) ||
+      !is_unsent(t))
+    return;
+  const bool was_refused = k->reading.refused;
+  k->was_recalled = k->reading.refused = true; /* so that the try does not count as one that ran */
+  if (!try_again(t, (struct rn_setback){ .kind = RN_SETBACK_UNSENT }, RN_FORWARD_RECALLED, NULL))
+    k->reading.refused = was_refused;
+}
+
+void recall_on_timer(struct rn_timer *timer) {
+  call_for_each(RN_LIST_ENTRY(timer, struct rn_forward, recall), false, recall);
+}
+
+void rn_forward_recall(struct rn_forward *f) {
+  if (!rn_timer_is_set(&f->recall))
+    rn_wheel_set(f->wheel, &f->recall, forward_now(f));
+}
