@@ -4,11 +4,9 @@
 
 #define KEPT_NS UINT64_C(300000000000) /* a method is forgotten after this long without an error */
 /* A process that crashes this young may do so in a loop. For LOOP_NS, its successors begin with a
- * trial, so that each of them takes only one of the waiting calls with it. The trial lasts until
- * its first call has run for TRIAL_NS, which is short because healthy slots may idle meanwhile. */
+ * trial, so that each of them takes only one of the waiting calls with it. */
 #define YOUNG_NS UINT64_C(10000000000)
 #define LOOP_NS  UINT64_C(60000000000)
-#define TRIAL_NS UINT64_C(750000000)
 
 static void carry_out(struct app_trouble *t, struct rn_track *track, enum rn_track_change change,
                       uint64_t now_ns) {
@@ -227,10 +225,10 @@ void apps_outliers_crashed(struct apps *a, const struct attached *app) {
 void apps_outliers_serves(struct apps *a, const struct attached *app, const struct app_method *m) {
   if (apps_now(a) < m->loops_until_ns)
     rn_admission_try(&a->admission, app->idx,
-                     app->given == 0 ? m->loops_until_ns : apps_now(a) + TRIAL_NS);
+                     app->given == 0 ? m->loops_until_ns : apps_now(a) + RN_TRIAL_NS);
 }
 
 void apps_outliers_first_call(struct apps *a, const struct attached *app) {
   if (rn_bitset_has(&a->admission.on_trial, app->idx))
-    rn_admission_try(&a->admission, app->idx, apps_now(a) + TRIAL_NS);
+    rn_admission_try(&a->admission, app->idx, apps_now(a) + RN_TRIAL_NS);
 }

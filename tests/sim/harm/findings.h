@@ -107,4 +107,8 @@ static const struct finding {
   { "a_director_takes_uploads_back_from_a_broken_worker",
     "directors=2 workers=2 processes=2 trouble=2 trouble_ms=120000 strikes_worker=1 0.calls=300 "
     "0.at_ms=20000 0.patience_ms=300000 0.bytes=20000 0.link_bytes_s=1000000" },
+  { "a_call_of_another_lcore_ends_a_successors_trial",
+    "seed=3 worker_lcores=4 processes=2 slots=8 trouble=3 0.calls=3 0.at_ms=1000 0.path=0 "
+    "1.calls=2 1.at_ms=15000 1.path=0 1.job_ms=40000 1.patience_ms=100000 3.calls=80 "
+    "3.at_ms=18000 3.path=0 3.job_ms=2000 3.patience_ms=17000" },
 };
