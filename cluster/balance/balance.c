@@ -470,9 +470,6 @@ int rn_bal_pick(struct rn_bal *b, const struct rn_bal_ask *ask, struct rn_bal_ti
   }
   b->stats.picks++;
   b->stats.panic += b->panic;
-  /* Without b->away, the usual set holds the near workers, if the snapshot has any. */
-  if (b->cfg.near_first)
-    b->stats.spilled += b->away || (set != &b->set && !set_has(&b->set, idx));
   balance_begin(b, idx, ask, key, out);
   if (m != NULL)
     method_begin(b, m, out);

@@ -145,8 +145,6 @@ struct rn_bal_stats {
   uint64_t limit;   /* RN_ERR_LIMIT */
   uint64_t again;   /* picks that left out a worker that the call had tried */
   uint64_t panic;   /* picks with ejection ignored */
-  /* Picks outside our zone with near_first, although the snapshot has workers in our zone. */
-  uint64_t spilled;
   uint64_t ejected;
   uint64_t spared; /* ejections skipped because half of the snapshot was already ejected */
   uint64_t probes;

@@ -161,14 +161,12 @@ static void our_zone_comes_first_and_others_when_it_cannot(void **state) {
       struct rn_bal_ask ask = { .affinity = i };
       assert_true(some_call(&s, &ask, RN_BAL_GOOD) < 3);
     }
-    assert_int_equal(rn_bal_stats(s.b)->spilled, 0);
     for (uint32_t i = 0; i < 3; i++)
       rn_bal_tried_add(&tried, some_key(i));
     for (uint32_t i = 0; i < 100; i++) {
       struct rn_bal_ask ask = { .affinity = i, .tried = &tried };
       assert_in_range(some_call(&s, &ask, RN_BAL_GOOD), 3, 7);
     }
-    assert_int_equal(rn_bal_stats(s.b)->spilled, 100);
     /* No worker is in zone 7. */
     some_adopt(&s, 8, 7, three_near);
     uint32_t seen = 0;
@@ -177,7 +175,6 @@ static void our_zone_comes_first_and_others_when_it_cannot(void **state) {
       seen |= 1u << some_call(&s, &ask, RN_BAL_GOOD);
     }
     assert_int_equal(seen, 0xff);
-    assert_int_equal(rn_bal_stats(s.b)->spilled, 100);
     assert_int_equal(rn_bal_check(s.b), RN_OK);
     some_stop(&s);
   }
@@ -195,7 +192,6 @@ static void an_ejected_zone_spills(void **state) {
     assert_true(some_call(&s, &ask, RN_BAL_BAD) < 3);
   for (uint32_t i = 0; i < 10; i++)
     assert_in_range(some_call(&s, &ask, RN_BAL_GOOD), 3, 7);
-  assert_int_equal(rn_bal_stats(s.b)->spilled, 10);
   some_stop(&s);
 }
 
