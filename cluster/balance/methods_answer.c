@@ -248,10 +248,13 @@ bool rn_bal_watches(struct rn_bal *b, const struct rn_bal_ticket *t, uint64_t no
 }
 
 bool rn_bal_regrets(struct rn_bal *b, const struct rn_bal_ticket *t, uint64_t now_ns) {
-  const struct item *it = b->eligible > 1 && rn_bal_watches(b, t, now_ns) ? item_of(b, t) : NULL;
-  const struct record *r = it ? record_find(b, method_find(b, t->method, now_ns), it) : NULL;
-  return r != NULL && r->track.errors_in_row >= RN_ERRORS_LEAST && t->begin_ns < r->used_ns &&
-         (r->track.suspect || r->track.outlier.state == RN_OUTLIER_OUT);
+  struct method *m = b->watching ? method_find(b, t->method, now_ns) : NULL;
+  const struct record *r = m != NULL && item_of(b, t) ? record_find(b, m, item_of(b, t)) : NULL;
+  if (r == NULL || r->track.errors_in_row < RN_ERRORS_LEAST || t->begin_ns >= r->used_ns)
+    return false;
+  method_survey(b, m, now_ns);
+  return (r->track.suspect || r->track.outlier.state == RN_OUTLIER_OUT) &&
+         b->eligible > m->lacking_count + m->failing_count + r->track.suspect;
 }
 
 void rn_bal_heard(struct rn_bal *b, const struct rn_outcome *o) {

@@ -1,5 +1,7 @@
 /* lib/quic/liveness.c */
 #include "quic/liveness.h"
+
+#include "quic/order.h"
 #include "quic/fast/state.h"
 #include "quic/quic_priv.h"
 #include "quic/quirks/brief.h"
@@ -168,12 +170,7 @@ enum rn_quic_verdict rn_quic_doubt_watch(struct rn_quic_doubt *d, struct rn_quic
   return clock_ns(c->q) < d->next_ns ? RN_QUIC_HEARD : rn_quic_doubt_ping(d, c);
 }
 
-uint64_t rn_quic_stream_unsent(const struct rn_quic_stream *s) {
-  uint64_t bytes = 0;
-  for (const struct seg *g = s->cur; g != NULL; g = g->next)
-    bytes += g->len;
-  return bytes != 0 ? bytes - s->cur_off : 0;
-}
+uint64_t rn_quic_stream_unsent(const struct rn_quic_stream *s) { return order_unsent(s); }
 
 /* s->acked also covers a brief frame that is still on its way. */
 bool rn_quic_stream_is_acknowledged(const struct rn_quic_stream *s) {

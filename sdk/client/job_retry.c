@@ -33,13 +33,12 @@ static void retry(struct rn_job *job, struct rn_rpc_client_call *ended,
   rn_job_queue(job, true);
 }
 
-/* Another attempt, as if the last one had never been made. */
-static void start_over(struct rn_job *job, struct rn_rpc_client_call *ended) {
-  if (rn_again_has_waited(job->choice)) /* it keeps its turn, as after a worker that was full */
-    (void)rn_again_takes(job, RN_SETBACK_FULL, RN_RETRY_WAIT, RPCNET_CODE_RESOURCE_EXHAUSTED);
-  else if (job->choice != NULL)
-    rn_worker_of(job->peer)->shown.calls--;
-  retry(job, ended, RN_BAL_CANCELLED);
+/* The upload begins anew, which must fit the job's deadline. */
+static bool may_recall(const struct rn_job *job) {
+  const uint64_t now_ns = rn_library_now(job->cl);
+  return rn_job_may_move(job) && !job->choice->was_recalled && !job->went_early &&
+         job->rpc != NULL && rn_rpc_client_is_unsent(job->rpc) &&
+         (job->until_ns == 0 || now_ns + (now_ns - job->sent_ns) < job->until_ns);
 }
 
 void rn_jobs_recall(struct rpcnet_client *cl) {
@@ -47,13 +46,13 @@ void rn_jobs_recall(struct rpcnet_client *cl) {
     struct rn_job *job = RN_LIST_ENTRY(n, struct rn_job, node);
     struct rn_rpc_client_call *rpc = job->rpc;
     prev = n->prev;
-    if (!rn_job_may_move(job) || job->choice->was_recalled || job->went_early || rpc == NULL ||
-        !rn_place_regrets(cl->cluster, job->choice) || !rn_rpc_client_is_unsent(rpc))
+    if (!may_recall(job) || !rn_place_regrets(cl->cluster, job->choice) ||
+        !rn_again_takes(job, RN_SETBACK_UNSENT, RN_RETRY_NOW, RPCNET_CODE_RESOURCE_EXHAUSTED))
       continue;
     job->choice->was_recalled = true;
     job->rpc = NULL;
     rn_rpc_client_abandon(rpc); /* a cancelled request might still be uploaded, and run */
-    start_over(job, NULL);
+    retry(job, NULL, RN_BAL_CANCELLED);
   }
 }
 
@@ -146,7 +145,11 @@ bool rn_job_takes_error(struct rn_job *job, struct rn_rpc_client_call *ended,
   if (s.kind == RN_SETBACK_DRAINING && job->choice == NULL)
     note_drain(job);
   if (rn_marking_failed(job, s)) {
-    start_over(job, ended);
+    if (rn_again_has_waited(job->choice)) /* it keeps its turn, as after a worker that was full */
+      (void)rn_again_takes(job, RN_SETBACK_FULL, RN_RETRY_WAIT, RPCNET_CODE_RESOURCE_EXHAUSTED);
+    else if (job->choice != NULL)
+      rn_worker_of(job->peer)->shown.calls--;
+    retry(job, ended, RN_BAL_CANCELLED);
     return true;
   }
   if (goes_on(job, ended, s, code, said))

@@ -19,10 +19,16 @@ static bool may_recall(const struct fwd_call *k) {
          k->replay != REPLAY_NONE && try_is_live(&k->tries[0]) != try_is_live(&k->tries[1]);
 }
 
+/* The upload begins anew, which must fit the caller's deadline. */
+static bool has_time(const struct fwd_try *t) {
+  const uint64_t now_ns = forward_now(t->call->f);
+  return now_ns + (now_ns - t->begun_ns) < t->call->expires_ns;
+}
+
 static void recall(struct fwd_call *k) {
   struct fwd_try *t = k->last;
-  if (!may_recall(k) || !try_is_live(t) || !k->f->ops->regrets(k->f->ctx, t->worker) ||
-      !is_unsent(t))
+  if (!may_recall(k) || !try_is_live(t) || !is_unsent(t) || !has_time(t) ||
+      !k->f->ops->regrets(k->f->ctx, t->worker))
     return;
   const bool was_refused = k->reading.refused;
   k->was_recalled = k->reading.refused = true; /* so that the try does not count as one that ran */
