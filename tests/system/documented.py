@@ -40,7 +40,7 @@ WITH_DOCKER = re.compile(r"\b(docker|cargo)\b|tools/(demo|topology|image)\b")
 ENDLESS = re.compile(r"--watch|valgrind|rpcnet-bench capacity|openssl speed")
 # Pairs of a pattern in a document and the text that runs instead.
 INSTEAD = (
-    (r"(--duration |--seconds |--rounds |--search |-max_total_time=|-- sleep )\d+", r"\g<1>1"),  # results do not matter here
+    (r"(--duration |--seconds |--rounds |-max_total_time=|-- sleep )\d+", r"\g<1>1"),  # results do not matter here
     (r"(?m)^tools/demo$", r"\g<0> --seconds 1"),
     (r"tidy\.py all\b", "tidy.py text commands"),  # the suite tidy runs all
     (r"rn_build clang'", "rn_build clang programs'"),  # tools/test quick builds all
