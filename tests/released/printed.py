@@ -76,14 +76,18 @@ class Scene:
         self.node.ctl("block", "add", "198.51.100.0/24")
         self.node.configure(rpc={"request_timeout": "29s"})  # for config --diff
 
+        def traced():
+            return {call["method"] for call in self.node.ask("trace")["calls"]}
+
+        def counts():
+            return [worker["calls"] for worker in self.node.ask("status")["workers"]]
+
         def is_traced():
             for method in ("echo", "reverse"):
                 self.caller.run(f"{BUILD}/tools/rpcnet-call", self.node.addr, method, "x")
-            status = self.node.ask("status")
-            return {"echo", "reverse"} <= {call["method"] for call in self.node.ask("trace")["calls"]} and any(
-                worker["calls"] for worker in status["workers"])
+            return {"echo", "reverse"} <= traced() and any(counts())
 
-        until(is_traced, PATIENCE_S, "calls are traced and counted", 0.2)
+        until(is_traced, PATIENCE_S, lambda: f"calls are traced ({traced()}) and counted ({counts()})", 0.2)
 
     def end(self):
         if self.app:
