@@ -112,6 +112,7 @@ check 'the lcores stop' within 2 stopped
 
 begin "$file" --snaplen 0
 kill -STOP "$capturer"
+stopped_at=$SECONDS
 again bench throughput --connections 2 --duration 1 --payload 60000
 within 5 is stats 'r["control"]["capture_lost"] > 0' True
 enough
@@ -119,6 +120,7 @@ same 'calls go on beside a stopped reader' "$(sum_of bench errors)" 0
 # The file shall hold only what control has kept. So control first empties the lcores' rings, which it does
 # between two requests, and the reader ends the capture before it makes room for new frames.
 ctl status >/dev/null && ctl status >/dev/null
+while ((SECONDS < stopped_at + 8)); do sleep 0.5; done # longer than rpcnetctl waits for a silent node
 kill -INT "$capturer"
 finish CONT
 lost=$(has 'sum(lost)')

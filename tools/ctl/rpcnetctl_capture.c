@@ -155,8 +155,8 @@ static void on_signal(int sig) {
 /* Copies blocks until the node ends the connection. Then c->in has the line with the result.
  * Returns NULL, or why there is no result. */
 static const char *copy_blocks(struct capture *c) {
-  uint64_t heard_ns = rn_sys_now_ns();
-  const uint64_t until_ns = heard_ns + c->seconds * RN_NS_PER_S;
+  const uint64_t until_ns = rn_sys_now_ns() + c->seconds * RN_NS_PER_S;
+  uint32_t silent_ms = 0; /* counts only polls, because we may have been stopped in between */
   bool marked = false;
   while (c->error == 0) {
     struct pollfd p = { .fd = node_fd, .events = POLLIN };
@@ -170,8 +170,8 @@ static const char *copy_blocks(struct capture *c) {
       marked = marked || take_blocks(c);
     }
     if (ready > 0 || (!interrupted && now_ns < until_ns)) /* no answer is overdue */
-      heard_ns = now_ns;
-    else if (now_ns - heard_ns > RN_CTL_TIMEOUT_S * RN_NS_PER_S)
+      silent_ms = 0;
+    else if (ready == 0 && (silent_ms += POLL_MS) > RN_CTL_TIMEOUT_S * 1000)
       return "the node does not answer";
     if (!c->holds)
       write_all(c);
