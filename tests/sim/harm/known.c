@@ -167,6 +167,22 @@ static bool has_share_of_hop(const struct workload *w, const struct harm_calls *
   return passes_director(&w->users[user]) && has_neighbour && has_rival;
 }
 
+/* When the call came, a direct client had calls in a hidden queue, which no balancer sees. */
+static bool joins_unseen_queue(const struct workload *w, const struct harm_calls *calls,
+                               const struct harm_fate *fates, uint32_t call) {
+  const struct harm_call *c = &calls->of[call];
+  if (w->hides_slots == 0 || w->workers == 1 || w->users[c->user].path == PATH_DIRECT)
+    return false;
+  for (uint32_t i = 0; i < calls->count; i++) {
+    const struct harm_call *other = &calls->of[i];
+    if (w->users[other->user].path == PATH_DIRECT &&
+        workload_pool(w, other->user) == workload_pool(w, c->user) && other->ready_ms < c->at_ms &&
+        MIN(fates[i].begun_ms, fates[i].ended_ms) > c->at_ms + HARM_IDLE_MS)
+      return true;
+  }
+  return false;
+}
+
 /* Since when the user has had calls waiting without a break, when it makes this one. */
 static uint32_t backlog_since_ms(const struct harm_calls *calls, const struct harm_fate *fates,
                                  uint32_t call) {
@@ -217,6 +233,8 @@ enum known known_fault(const struct workload *w, const struct harm_calls *calls,
       crosses_link_twice(w, &calls->of[call]) ||
       is_cut_off(&w->users[calls->of[call].user], &fates[call], idle_ms))
     return KNOWN_UPLOADS;
+  if (joins_unseen_queue(w, calls, fates, call))
+    return KNOWN_SHARES;
   const bool lacks_share =
       has_share_of_hop(w, calls, fates, call) || is_passed_by_long_jobs(w, calls, fates, call);
   return idle_ms <= HARM_IDLE_MS && lacks_share ? KNOWN_SHARES : KNOWN_COUNT;
