@@ -59,6 +59,7 @@ struct rn_quic_window rn_quic_stream_window(const struct rn_quic_stream *s) {
 }
 uint64_t rn_quic_stream_acked(const struct rn_quic_stream *s) { return 0; }
 bool rn_quic_stream_is_acknowledged(const struct rn_quic_stream *s) { return true; }
+uint64_t rn_quic_stream_unsent(const struct rn_quic_stream *s) { return 0; }
 uint64_t rn_quic_stream_credit_left(const struct rn_quic_stream *s) { return 1; }
 uint64_t rn_quic_stream_credit_end(const struct rn_quic_stream *s) { return 1; }
 bool rn_quic_stream_has_plenty(const struct rn_quic_stream *s, size_t len) { return true; }
