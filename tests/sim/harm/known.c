@@ -7,6 +7,7 @@
 #include "yardstick.h"
 
 #define EJECTED_MS   35000U /* the longest ejection, and its probes */
+#define PROBED_MS    4500U  /* nearly the shortest one */
 #define FIRST_WINDOW 64512U /* a longer request needs a slot before it is whole */
 #define LEAST_RATE   16384U /* a slower one gives its slot back */
 #define IN_FLIGHT    16384U /* bytes: about QUIC's initial congestion window */
@@ -46,9 +47,12 @@ static bool precedes_comparison(const struct workload *w, const struct harm_call
   /* A request whose last byte has left cannot be taken back, unless it is large enough to need a
    * slot first. A batch is on its way until shortly after the link could have carried it. */
   const struct harm_call *c = &calls->of[call];
-  const bool is_bound = u->path != PATH_DIRECT && u->streams == 0 && u->bytes > 0 &&
-                        u->bytes <= FIRST_WINDOW && u->gap_ms == 0 &&
-                        fates[call].begun_ms <= c->ready_ms + SLOW_MS;
+  const bool is_uploaded = u->path != PATH_DIRECT && u->streams == 0 && u->bytes > 0 &&
+                           u->bytes <= FIRST_WINDOW &&
+                           fates[call].begun_ms <= c->ready_ms + SLOW_MS;
+  /* Tiny requests all leave in the first congestion window, and a slow link loses many of them. */
+  const bool is_resent = is_slow_cluster_client(u) && u->bytes == 0;
+  const bool is_bound = u->gap_ms == 0 && (is_uploaded || is_resent);
   const uint32_t way_ms = is_bound                  ? fates[call].begun_ms - calls->of[call].at_ms
                           : u->path == PATH_CLUSTER ? IN_FLIGHT * 1000 / u->link_bytes_s
                                                     : 0;
@@ -73,6 +77,19 @@ static bool precedes_comparison(const struct workload *w, const struct harm_call
   return results < YARDSTICK_LEARNS + bad &&
          (bad > 0 ||
           struck < 2 * YARDSTICK_LEARNS + w->slots + (at_ms - w->trouble_at_ms) / PAUSE_MS);
+}
+
+/* The call has probed an ejected part: its balancer had sent no other one there for seconds. */
+static bool is_probe(const struct workload *w, const struct harm_calls *calls,
+                     const struct harm_fate *fates, uint32_t call) {
+  for (uint32_t i = 0; i < calls->count; i++) {
+    if (i != call && fates[i].was_struck && fates[i].peer == fates[call].peer &&
+        is_same_method(w, calls->of[call].user, calls->of[i].user) &&
+        fates[i].begun_ms <= fates[call].begun_ms &&
+        fates[i].begun_ms + PROBED_MS > fates[call].begun_ms)
+      return false;
+  }
+  return true;
 }
 
 /* The call has waited while a part that had healed by itself was still ejected. Or it has entered
@@ -225,7 +242,9 @@ static bool is_passed_by_long_jobs(const struct workload *w, const struct harm_c
 enum known known_fault(const struct workload *w, const struct harm_calls *calls,
                        const struct harm_fate *fates, uint32_t call, uint32_t idle_ms) {
   if (fates[call].was_struck)
-    return precedes_comparison(w, calls, fates, call) ? KNOWN_ERRORS : KNOWN_COUNT;
+    return precedes_comparison(w, calls, fates, call) || is_probe(w, calls, fates, call)
+               ? KNOWN_ERRORS
+               : KNOWN_COUNT;
   if (precedes_readmission(w, &calls->of[call], idle_ms) ||
       follows_bad_inputs(w, calls, fates, call, idle_ms))
     return KNOWN_ERRORS;
