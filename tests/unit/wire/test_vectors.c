@@ -395,7 +395,7 @@ static void check_inference(yyjson_val *f, size_t len) {
 
 /* The published decoders' verdicts on damaged bytes: accepted or not; "unexpected end" means "need
  * more". If a length is impossibly large, the published decoder fails at once; ours needs more, or
- * calls it too large (docs/reference/protocol.md, "Quirks"). */
+ * calls it too large (docs/reference/quirks.md). */
 static void check_verdict(yyjson_val *f, const char *key, int err) {
   yyjson_val *v = yyjson_obj_get(f, key);
   const char *error = str(v, "error");
