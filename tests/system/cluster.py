@@ -634,8 +634,8 @@ def another_cluster_takes_an_address(world):
 
 @case
 def faults_idempotent(world):
-    """No error reaches the client."""
-    _, load = faults(world, idempotent=True, try_timeout="250ms")
+    """No error reaches the client. On a busy machine, healthy workers would miss a short try_timeout, and use up a call's attempts."""
+    _, load = faults(world, idempotent=True, try_timeout=f"{timely(0.25) * 1000:.0f}ms")
     check(total(load, "errors") == 0, f"{total(load, 'errors')} errors of {total(load, 'calls')} calls")
 
 
