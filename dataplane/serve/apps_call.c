@@ -191,13 +191,12 @@ void apps_call_given_back(struct apps *a, struct app_call *c, bool may_have_run,
 
 /* ---- handlers ---- */
 
-/* Whether c needs a mark that the method's attachments lack. The last one's mark outlasts it. */
-static bool lacks_mark(const struct app_call *c) {
-  const struct app_method *m = c->method;
-  return c->needs_mark && !m->handler.is_idempotent &&
-         !rn_bitset_meets(&m->wait.threads, &m->idempotent) &&
-         (m->wait.threads.count != 0 || !c->entry.no_queue ||
-          (rn_call_traits(c->rpc) & RN_TRAIT_LAST_RESORT) != 0);
+/* Whether all attachments of the method lack the mark. The last one's mark outlasts it. */
+static bool lacks_mark(struct rn_call *rpc, const struct rn_handler *h) {
+  const struct app_method *m = method_of(h);
+  return !h->is_idempotent && !rn_bitset_meets(&m->wait.threads, &m->idempotent) &&
+         (m->wait.threads.count != 0 || !rn_call_may_turn_back(rpc) ||
+          (rn_call_traits(rpc) & RN_TRAIT_LAST_RESORT) != 0);
 }
 
 static __attribute__((noinline)) void refuse_unmarked(struct apps *a, struct app_call *c) {
@@ -234,7 +233,7 @@ static inline __attribute__((always_inline)) struct app_call *admit(struct rn_ca
   e->w.waited_ms = e->w.is_silent ? x->waited_ms : 0;
   e->w.has_timer = deadline_ns != 0 && deadline_ns == e->w.deadline_ns;
   c->needs_mark = (traits & RN_TRAIT_IF_MARKED) != 0 && !c->is_stream;
-  if (lacks_mark(c)) {
+  if (c->needs_mark && lacks_mark(rpc, &m->handler)) {
     refuse_unmarked(a, c);
     return NULL;
   }
@@ -350,6 +349,7 @@ static void on_cancel(struct rn_call *rpc) {
 const struct rn_handler apps_unary = { .kind = RN_HANDLER_UNARY,
                                        .request = on_request,
                                        .start = on_start,
+                                       .lacks_mark = lacks_mark,
                                        .admit = on_admit,
                                        .claim = on_claim,
                                        .room = apps_room_came,

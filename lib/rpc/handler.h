@@ -59,6 +59,9 @@ struct rn_handler {
    * holding the params or ending the call. Otherwise `request` follows.
    * limit_ns: rn_call_limit_ns. */
   bool (*start)(struct rn_call *c, const uint8_t *params, size_t len, uint64_t limit_ns);
+  /* For a unary handler with `admit`; may be NULL. Whether `admit` would refuse c, which has
+   * RN_TRAIT_IF_MARKED, for lack of the mark. It then gets the head of a request of any size. */
+  bool (*lacks_mark)(struct rn_call *c, const struct rn_handler *h);
   /* c is a claim (wire/claim.h) for a place of h. It ends with rn_claim_end, or with `cancel`.
    * Without may_reserve, rpc.access may deny the calls that follow. */
   void (*claim)(struct rn_call *c, const struct rn_handler *h, const struct rn_claim *claim,

@@ -126,9 +126,12 @@ static const struct rn_rpc_method *find_method(struct rn_rpc_server *v,
   return m;
 }
 
-/* A request that needs credit gets it only when it has a place. head: the bytes before its params.
+/* A request that needs credit gets it only when it has a place. One that asks for a mark in vain is
+ * refused at once, because its sender will upload it again. head: the bytes before its params.
  * False: the call has ended. */
-static bool admit_head(struct rn_call *c, const uint8_t *buf, size_t head) {
+static bool admit_head(struct rn_call *c, const uint8_t *buf, size_t head, bool needs_credit) {
+  if (!needs_credit && (call_traits(c) & RN_TRAIT_IF_MARKED) == 0)
+    return true;
   const uint64_t params_bytes = rn_wire_u64(buf + head - 8);
   const struct rn_rpc_method *m =
       rn_rpc_methods_find(c->v->methods, RN_HANDLER_UNARY, (const char *)buf + UNARY_NAME_AT,
@@ -138,6 +141,8 @@ static bool admit_head(struct rn_call *c, const uint8_t *buf, size_t head) {
     refuse_unmarked(c, m);
     return false;
   }
+  if (!needs_credit && (m == NULL || m->h->lacks_mark == NULL || !m->h->lacks_mark(c, m->h)))
+    return true;
   if (rn_call_may_turn_back(c) && (m == NULL || is_drained(c, m->h))) {
     /* Refuses it now, while its dispatcher can still send it elsewhere. */
     const struct rn_wire_request r = { .id = c->id,
@@ -169,8 +174,8 @@ static int read_unary(struct rn_call *c, const uint8_t *buf, size_t len, uint64_
   } else if (err != RN_ERR_SHORT) {
     call_refuse(c, RN_REASON_BAD_REQUEST, &c->v->stats.bad_requests);
     err = RN_OK;
-  } else if (*need + RN_BLOCK_BYTES_MAX > RN_QUIC_FIRST_WINDOW && len >= head &&
-             name_bytes <= RN_WIRE_NAME_BYTES_MAX && !c->gated && !admit_head(c, buf, head)) {
+  } else if (len >= head && name_bytes <= RN_WIRE_NAME_BYTES_MAX && !c->gated &&
+             !admit_head(c, buf, head, *need + RN_BLOCK_BYTES_MAX > RN_QUIC_FIRST_WINDOW)) {
     err = RN_OK;
   }
   return err == RN_ERR_SHORT ? err : RN_OK;

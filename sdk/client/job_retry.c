@@ -36,23 +36,45 @@ static void retry(struct rn_job *job, struct rn_rpc_client_call *ended,
 /* The upload begins anew, which must fit the job's deadline. */
 static bool may_recall(const struct rn_job *job) {
   const uint64_t now_ns = rn_library_now(job->cl);
-  return rn_job_may_move(job) && !job->choice->was_recalled && !job->went_early &&
-         job->rpc != NULL && rn_rpc_client_is_unsent(job->rpc) &&
+  return !job->went_early && job->rpc != NULL && rn_rpc_client_is_unsent(job->rpc) &&
          (job->until_ns == 0 || now_ns + (now_ns - job->sent_ns) < job->until_ns);
+}
+
+static void recall(struct rn_job *job) {
+  struct rn_rpc_client_call *rpc = job->rpc;
+  job->rpc = NULL;
+  rn_rpc_client_abandon(rpc); /* a cancelled request might still be uploaded, and run */
+  retry(job, NULL, RN_BAL_CANCELLED);
 }
 
 void rn_jobs_recall(struct rpcnet_client *cl) {
   for (struct rn_list *n = cl->sent.prev, *prev = NULL; n != &cl->sent; n = prev) {
     struct rn_job *job = RN_LIST_ENTRY(n, struct rn_job, node);
-    struct rn_rpc_client_call *rpc = job->rpc;
     prev = n->prev;
-    if (!may_recall(job) || !rn_place_regrets(cl->cluster, job->choice) ||
+    if (!rn_job_may_move(job) || job->choice->was_recalled || !may_recall(job) ||
+        !rn_place_regrets(cl->cluster, job->choice) ||
         !rn_again_takes(job, RN_SETBACK_UNSENT, RN_RETRY_NOW, RPCNET_CODE_RESOURCE_EXHAUSTED))
       continue;
     job->choice->was_recalled = true;
-    job->rpc = NULL;
-    rn_rpc_client_abandon(rpc); /* a cancelled request might still be uploaded, and run */
-    retry(job, NULL, RN_BAL_CANCELLED);
+    recall(job);
+  }
+}
+
+/* The handler of `refused` lacks the mark. The method's other requests that ask for it would be
+ * uploaded only to be refused too. One that has waited for a grant must use that grant up. */
+static void recall_unmarked(const struct rn_job *refused) {
+  struct rpcnet_client *cl = refused->cl;
+  for (struct rn_list *n = cl->sent.prev, *prev = NULL; n != &cl->sent; n = prev) {
+    struct rn_job *job = RN_LIST_ENTRY(n, struct rn_job, node);
+    prev = n->prev;
+    if (job == refused || job->marking != RN_MARKING_TRIED ||
+        (job->traits & RN_TRAIT_IF_MARKED) == 0 || !may_recall(job) ||
+        rn_again_has_waited(job->choice) || strcmp(job->method, refused->method) != 0)
+      continue;
+    job->marking = RN_MARKING_NONE;
+    if (job->choice != NULL)
+      rn_worker_of(job->peer)->shown.calls--;
+    recall(job);
   }
 }
 
@@ -144,7 +166,10 @@ bool rn_job_takes_error(struct rn_job *job, struct rn_rpc_client_call *ended,
     rn_job_not_run(job);
   if (s.kind == RN_SETBACK_DRAINING && job->choice == NULL)
     note_drain(job);
+  const bool is_news = s.kind == RN_SETBACK_UNMARKED && rn_marking_is_unknown(job);
   if (rn_marking_failed(job, s)) {
+    if (is_news)
+      recall_unmarked(job);
     if (rn_again_has_waited(job->choice)) /* it keeps its turn, as after a worker that was full */
       (void)rn_again_takes(job, RN_SETBACK_FULL, RN_RETRY_WAIT, RPCNET_CODE_RESOURCE_EXHAUSTED);
     else if (job->choice != NULL)

@@ -70,6 +70,10 @@ void rn_marking_inquire(struct rn_job *job) {
     rn_job_fail(job, RN_REASON_CLIENT_LOST, RN_MARKING_LOST_TEXT);
 }
 
+bool rn_marking_is_unknown(const struct rn_job *job) {
+  return job->cl->marks == NULL || rn_marks_known(job->cl->marks, key_of(job)) == RN_MARK_POSSIBLE;
+}
+
 bool rn_marking_failed(struct rn_job *job, struct rn_setback s) {
   struct rpcnet_client *cl = job->cl;
   const bool had_trait = (job->traits & RN_TRAIT_IF_MARKED) != 0;

@@ -24,6 +24,8 @@ bool rn_marking_bars(struct rn_job *job, const struct rn_quic_conn *conn);
 /* For the timer of such a job. */
 void rn_marking_inquire(struct rn_job *job);
 
+/* Whether the table has no refusal for the job's method. */
+bool rn_marking_is_unknown(const struct rn_job *job);
 /* The present attempt has failed with s. Returns whether the job goes on without the trait. */
 bool rn_marking_failed(struct rn_job *job, struct rn_setback s);
 /* The present attempt had the trait, and has got a result. */

@@ -99,6 +99,20 @@ async def a_dead_workers_job_moves_only_to_a_marked_handler(fleet, successor):
 
 
 @case
+@each("marks", ["marked", "unmarked", "marked+unmarked"])
+async def a_request_of_several_packets_is_refused_only_if_no_process_has_the_mark(fleet, marks):
+    first, *others = marks.split("+")
+    start(fleet, first)
+    worker, gate = fleet.workers[0], "/" * 4000
+    for mark in others:
+        fleet.serve(worker, *COMMAND, mark)
+        await eventually(lambda: worker.total("apps", "attached") == 2, "the second process has attached")
+    check(await client_of(fleet.director).call("render", gate) == gate.encode(), "the response is wrong")
+    worker.await_counters()
+    check((refused := worker.total("rpc", "unmarked")) == (marks == "unmarked"), f"{refused} calls were refused")
+
+
+@case
 async def a_lost_call_fails_at_once_if_only_unmarked_handlers_remain(fleet):
     service = start(fleet, "marked")
     job = asyncio.create_task(client_of(fleet.director).call("render", str(fleet.gate)))

@@ -111,4 +111,13 @@ static const struct finding {
     "seed=3 worker_lcores=4 processes=2 slots=8 trouble=3 0.calls=3 0.at_ms=1000 0.path=0 "
     "1.calls=2 1.at_ms=15000 1.path=0 1.job_ms=40000 1.patience_ms=100000 3.calls=80 "
     "3.at_ms=18000 3.path=0 3.job_ms=2000 3.patience_ms=17000" },
+  { "a_first_batch_is_uploaded_once",
+    "directors=2 workers=2 processes=2 0.calls=300 0.at_ms=20000 0.patience_ms=10000 "
+    "0.bytes=20000 0.link_bytes_s=1000000" },
+  { "a_first_batch_of_small_requests_is_uploaded_once",
+    "directors=2 workers=2 processes=2 0.calls=300 0.at_ms=20000 0.patience_ms=12000 "
+    "0.bytes=2000 0.link_bytes_s=100000" },
+  { "a_cluster_clients_first_batch_is_uploaded_once",
+    "workers=2 processes=2 0.calls=300 0.at_ms=20000 0.path=2 0.patience_ms=10000 "
+    "0.bytes=20000 0.link_bytes_s=1000000" },
 };
