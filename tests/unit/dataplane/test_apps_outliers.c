@@ -151,6 +151,31 @@ TEST_WITH(a_method_that_it_adds_later_does_not_prolong_its_trial, begin, stop) {
   }
 }
 
+TEST_WITH(an_upload_that_holds_its_slot_is_no_part_of_the_trial, begin, stop) {
+  static struct outcome outcomes[3];
+  next_places = 3;
+  (void)attach_app(0);
+  (void)close_app(0);
+  next_places = 3;
+  struct fake_app *successor = attach_app(1);
+  successor->holds = true;
+  w->client_host->link.rate_bytes_s = 200000;
+  w->client_host->link.queue_ns = 100 * MS;
+  struct rn_rpc_client_call *upload = ask("app.echo", 1000000, &outcomes[0]);
+  turns(100);
+  for (uint32_t i = 1; i < 3; i++)
+    ask("app.echo", 5, &outcomes[i]);
+  turns(1500);
+  assert_int_equal(successor->count, 0);
+  rn_rpc_client_abandon(upload);
+  turns(500);
+  assert_int_equal(successor->count, 1);
+  while (successor->count > 0) {
+    fake_end(successor, fake_any(successor), RN_UP_REPLY, "");
+    turns(10);
+  }
+}
+
 TEST_WITH(a_crash_loop_is_forgotten_after_a_minute, begin, stop) {
   assert_int_equal(calls_of_successor(100, 61000, 50), 3);
 }
