@@ -452,6 +452,12 @@ bool rn_rpc_client_is_unsent(const struct rn_rpc_client_call *call) {
   return call->s != NULL && !call->streaming && rn_quic_stream_unsent(call->s) > 0;
 }
 
+bool rn_rpc_client_has_begun(const struct rn_rpc_client_call *call) {
+  return !rn_rpc_client_is_unsent(call) ||
+         rn_quic_stream_unsent(call->s) < rn_quic_stream_queued(call->s) ||
+         rn_quic_stream_is_acknowledged(call->s);
+}
+
 uint32_t rn_rpc_client_calls(const struct rn_rpc_client *v) { return rn_slab_in_use(v->calls); }
 
 uint64_t rn_rpc_client_call_limit(const struct rn_rpc_client *v) {

@@ -140,6 +140,8 @@ bool rn_rpc_client_has_slot(struct rn_rpc_client_call *call);
 bool rn_rpc_client_is_acknowledged(const struct rn_rpc_client_call *call);
 /* Whether a unary call's last byte has not left yet. If it is abandoned now, it has not run. */
 bool rn_rpc_client_is_unsent(const struct rn_rpc_client_call *call);
+/* False only for a unary call of which no byte has left. Slow. */
+bool rn_rpc_client_has_begun(const struct rn_rpc_client_call *call);
 
 /* Streaming: delivers no more items, and no end, until rn_rpc_client_resume. The peer may send one
  * more window and then has to wait. May be called from within `item`. A paused call outlives its

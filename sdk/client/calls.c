@@ -188,10 +188,9 @@ static bool job_can_replay(const struct rn_job *job) {
   return true;
 }
 
-/* The rest of a refused request would delay the next attempt, or never get credit. */
+/* The server gives no credit for the rest of a large request. */
 static void job_rewind(struct rn_job *job, struct rn_rpc_client_call *ended) {
-  if (ended != NULL &&
-      (RN_LIST_ENTRY(job, struct rn_client_call, job)->loans > 0 || rn_rpc_client_is_unsent(ended)))
+  if (ended != NULL && RN_LIST_ENTRY(job, struct rn_client_call, job)->loans > 0)
     rn_rpc_client_abandon(ended);
 }
 

@@ -36,7 +36,8 @@ static void retry(struct rn_job *job, struct rn_rpc_client_call *ended,
 /* The upload begins anew, which must fit the job's deadline. */
 static bool may_recall(const struct rn_job *job) {
   const uint64_t now_ns = rn_library_now(job->cl);
-  return !job->went_early && job->rpc != NULL && rn_rpc_client_is_unsent(job->rpc) &&
+  return rn_job_may_move(job) && !job->choice->was_recalled && !job->went_early &&
+         job->rpc != NULL && rn_rpc_client_is_unsent(job->rpc) &&
          (job->until_ns == 0 || now_ns + (now_ns - job->sent_ns) < job->until_ns);
 }
 
@@ -51,8 +52,7 @@ void rn_jobs_recall(struct rpcnet_client *cl) {
   for (struct rn_list *n = cl->sent.prev, *prev = NULL; n != &cl->sent; n = prev) {
     struct rn_job *job = RN_LIST_ENTRY(n, struct rn_job, node);
     prev = n->prev;
-    if (!rn_job_may_move(job) || job->choice->was_recalled || !may_recall(job) ||
-        !rn_place_regrets(cl->cluster, job->choice) ||
+    if (!may_recall(job) || !rn_place_regrets(cl->cluster, job->choice) ||
         !rn_again_takes(job, RN_SETBACK_UNSENT, RN_RETRY_NOW, RPCNET_CODE_RESOURCE_EXHAUSTED))
       continue;
     job->choice->was_recalled = true;
@@ -60,16 +60,18 @@ void rn_jobs_recall(struct rpcnet_client *cl) {
   }
 }
 
-/* The handler of `refused` lacks the mark. The method's other requests that ask for it would be
- * uploaded only to be refused too. One that has waited for a grant must use that grant up. */
+/* The handler of `refused` lacks the mark, so the method's other requests would ask for it in vain.
+ * Those that have begun are left to their servers, which may have it. So is one that has waited for
+ * a grant, which it must use up. */
 static void recall_unmarked(const struct rn_job *refused) {
   struct rpcnet_client *cl = refused->cl;
   for (struct rn_list *n = cl->sent.prev, *prev = NULL; n != &cl->sent; n = prev) {
     struct rn_job *job = RN_LIST_ENTRY(n, struct rn_job, node);
     prev = n->prev;
     if (job == refused || job->marking != RN_MARKING_TRIED ||
-        (job->traits & RN_TRAIT_IF_MARKED) == 0 || !may_recall(job) ||
-        rn_again_has_waited(job->choice) || strcmp(job->method, refused->method) != 0)
+        (job->traits & RN_TRAIT_IF_MARKED) == 0 || job->went_early || job->rpc == NULL ||
+        strcmp(job->method, refused->method) != 0 || rn_again_has_waited(job->choice) ||
+        rn_rpc_client_has_begun(job->rpc))
       continue;
     job->marking = RN_MARKING_NONE;
     if (job->choice != NULL)
@@ -166,10 +168,9 @@ bool rn_job_takes_error(struct rn_job *job, struct rn_rpc_client_call *ended,
     rn_job_not_run(job);
   if (s.kind == RN_SETBACK_DRAINING && job->choice == NULL)
     note_drain(job);
-  const bool is_news = s.kind == RN_SETBACK_UNMARKED && rn_marking_is_unknown(job);
+  if (s.kind == RN_SETBACK_UNMARKED && rn_marking_is_unknown(job))
+    recall_unmarked(job);
   if (rn_marking_failed(job, s)) {
-    if (is_news)
-      recall_unmarked(job);
     if (rn_again_has_waited(job->choice)) /* it keeps its turn, as after a worker that was full */
       (void)rn_again_takes(job, RN_SETBACK_FULL, RN_RETRY_WAIT, RPCNET_CODE_RESOURCE_EXHAUSTED);
     else if (job->choice != NULL)
