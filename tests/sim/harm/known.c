@@ -147,11 +147,41 @@ static bool meets_slow_upload(const struct workload *w, const struct harm_calls 
   return false;
 }
 
+static bool holds_requests(const struct harm_user *u) {
+  return u->path == PATH_CLUSTER || (u->streams == 0 && u->bytes > FIRST_WINDOW);
+}
+
+static uint32_t slots_of(const struct workload *w, uint32_t user) {
+  uint32_t slots = 0;
+  for (uint32_t p = 0; p < w->workers * w->processes; p++)
+    slots += workload_reaches(w, user, p) ? w->slots : 0;
+  return slots;
+}
+
 /* The caller's link has failed while the caller still held this request, or earlier ones. Slots
  * have idled beside it, but for no longer than that. */
 static bool is_cut_off(const struct harm_user *u, const struct harm_fate *f, uint32_t idle_ms) {
-  const bool is_held = u->path == PATH_CLUSTER || (u->streams == 0 && u->bytes > FIRST_WINDOW);
-  return is_held && f->begun_ms > u->at_ms + 1000 && idle_ms > 0 && idle_ms <= 2 * u->pause_ms;
+  return holds_requests(u) && f->begun_ms > u->at_ms + 1000 && idle_ms > 0 &&
+         idle_ms <= 2 * u->pause_ms;
+}
+
+/* Jobs of such a caller have held half of the slots while this call waited. The yardstick had ended
+ * them before it came, and they are late by no more than the outage. */
+static bool meets_postponed_jobs(const struct workload *w, const struct harm_calls *calls,
+                                 const struct harm_fate *fates, uint32_t call, uint32_t idle_ms) {
+  const struct harm_call *c = &calls->of[call];
+  const uint32_t to_ms = MIN(fates[call].begun_ms, fates[call].ended_ms);
+  uint64_t held_ms = 0;
+  for (uint32_t i = 0; i < calls->count; i++) {
+    const struct harm_call *other = &calls->of[i];
+    const struct harm_user *u = &w->users[other->user];
+    if (other->user != c->user && workload_pool(w, other->user) == workload_pool(w, c->user) &&
+        holds_requests(u) && other->plain_ms <= c->at_ms &&
+        fates[i].freed_ms <= other->plain_ms + (2 * u->pause_ms))
+      held_ms += harm_overlap_ms(c->at_ms, to_ms, fates[i].begun_ms, fates[i].freed_ms);
+  }
+  return idle_ms <= HARM_IDLE_MS && held_ms > 0 &&
+         2 * held_ms >= (uint64_t)slots_of(w, c->user) * (to_ms - c->at_ms);
 }
 
 /* The only service was away in the life of this call, so a client on a slow link has sent its calls
@@ -220,9 +250,7 @@ static bool is_passed_by_long_jobs(const struct workload *w, const struct harm_c
   const struct harm_call *c = &calls->of[call];
   const uint64_t life_ms = c->gives_up_ms - c->at_ms;
   const uint32_t since_ms = backlog_since_ms(calls, fates, call);
-  uint64_t held_ms = 0, slots = 0;
-  for (uint32_t p = 0; p < w->workers * w->processes; p++)
-    slots += workload_reaches(w, c->user, p) ? w->slots : 0;
+  uint64_t held_ms = 0;
   for (uint32_t i = 0; i < calls->count; i++) {
     const struct harm_call *other = &calls->of[i];
     const uint32_t begun_ms = fates[i].begun_ms;
@@ -236,7 +264,7 @@ static bool is_passed_by_long_jobs(const struct workload *w, const struct harm_c
         other->plain_ms < other->at_ms + other->job_ms)
       held_ms += harm_overlap_ms(since_ms, c->gives_up_ms, begun_ms, fates[i].freed_ms);
   }
-  return 8 * held_ms >= slots * life_ms;
+  return 8 * held_ms >= slots_of(w, c->user) * life_ms;
 }
 
 enum known known_fault(const struct workload *w, const struct harm_calls *calls,
@@ -250,6 +278,7 @@ enum known known_fault(const struct workload *w, const struct harm_calls *calls,
     return KNOWN_ERRORS;
   if (meets_slow_upload(w, calls, fates, call, idle_ms) ||
       crosses_link_twice(w, &calls->of[call]) ||
+      meets_postponed_jobs(w, calls, fates, call, idle_ms) ||
       is_cut_off(&w->users[calls->of[call].user], &fates[call], idle_ms))
     return KNOWN_UPLOADS;
   if (joins_unseen_queue(w, calls, fates, call))
