@@ -126,11 +126,18 @@ static const struct rn_rpc_method *find_method(struct rn_rpc_server *v,
   return m;
 }
 
-/* A request that needs credit gets it only when it has a place. One that asks for a mark in vain is
- * refused at once, because its sender will upload it again. head: the bytes before its params.
- * False: the call has ended. */
+/* Whether to refuse c before its request is whole. Its sender can then send it elsewhere, and its
+ * attempts cannot hold a drain. The published client reads no answer before that. */
+static bool is_unserved(struct rn_call *c, const struct rn_rpc_method *m) {
+  return c->blocks &&
+         (m != NULL ? is_drained(c, m->h) : drain_concerns(c) || rn_call_may_turn_back(c));
+}
+
+/* A request that needs credit gets it only when it has a place. One that would be refused and sent
+ * again is refused at once. head: the bytes before its params. False: the call has ended. */
 static bool admit_head(struct rn_call *c, const uint8_t *buf, size_t head, bool needs_credit) {
-  if (!needs_credit && (call_traits(c) & RN_TRAIT_IF_MARKED) == 0)
+  const bool asks_mark = (call_traits(c) & RN_TRAIT_IF_MARKED) != 0;
+  if (!needs_credit && !asks_mark && !c->v->is_leaving)
     return true;
   const uint64_t params_bytes = rn_wire_u64(buf + head - 8);
   const struct rn_rpc_method *m =
@@ -141,10 +148,7 @@ static bool admit_head(struct rn_call *c, const uint8_t *buf, size_t head, bool 
     refuse_unmarked(c, m);
     return false;
   }
-  if (!needs_credit && (m == NULL || m->h->lacks_mark == NULL || !m->h->lacks_mark(c, m->h)))
-    return true;
-  if (rn_call_may_turn_back(c) && (m == NULL || is_drained(c, m->h))) {
-    /* Refuses it now, while its dispatcher can still send it elsewhere. */
+  if (is_unserved(c, m)) {
     const struct rn_wire_request r = { .id = c->id,
                                        .method = (const char *)buf + UNARY_NAME_AT,
                                        .method_bytes = (size_t)rn_wire_u64(buf + 8) };
@@ -152,7 +156,11 @@ static bool admit_head(struct rn_call *c, const uint8_t *buf, size_t head, bool 
     refuse_unserved(c, &r);
     return false;
   }
-  return !has_gate(c, m, params_bytes) || gate_pass(c, m, false);
+  if (!has_gate(c, m, params_bytes))
+    return true;
+  const bool needs_gate =
+      needs_credit || (asks_mark && m->h->lacks_mark != NULL && m->h->lacks_mark(c, m->h));
+  return !needs_gate || gate_pass(c, m, false);
 }
 
 /* Reads a unary request and starts its handler. RN_OK: this is done, or the request was refused;
