@@ -133,8 +133,9 @@ static bool is_unserved(struct rn_call *c, const struct rn_rpc_method *m) {
          (m != NULL ? is_drained(c, m->h) : drain_concerns(c) || rn_call_may_turn_back(c));
 }
 
-/* A request that needs credit gets it only when it has a place. One that would be refused and sent
- * again is refused at once. head: the bytes before its params. False: the call has ended. */
+/* A request that needs credit gets it only when it has a place. One that a drain has admitted takes
+ * its place now too, so that the drain knows of it. One that would be refused and sent again is
+ * refused at once. head: the bytes before its params. False: the call has ended. */
 static bool admit_head(struct rn_call *c, const uint8_t *buf, size_t head, bool needs_credit) {
   const bool asks_mark = (call_traits(c) & RN_TRAIT_IF_MARKED) != 0;
   if (!needs_credit && !asks_mark && !c->v->is_leaving)
@@ -153,13 +154,14 @@ static bool admit_head(struct rn_call *c, const uint8_t *buf, size_t head, bool 
                                        .method = (const char *)buf + UNARY_NAME_AT,
                                        .method_bytes = (size_t)rn_wire_u64(buf + 8) };
     request_begin(c, &r, m != NULL ? m->meter_idx : RN_METER_OTHER);
+    c->v->stats.requests++;
     refuse_unserved(c, &r);
     return false;
   }
   if (!has_gate(c, m, params_bytes))
     return true;
-  const bool needs_gate =
-      needs_credit || (asks_mark && m->h->lacks_mark != NULL && m->h->lacks_mark(c, m->h));
+  const bool needs_gate = needs_credit || c->is_excepted ||
+                          (asks_mark && m->h->lacks_mark != NULL && m->h->lacks_mark(c, m->h));
   return !needs_gate || gate_pass(c, m, false);
 }
 

@@ -117,6 +117,51 @@ TEST_WITH(a_late_lcore_costs_no_call_in_either_phase, begin_with_two_lcores, sto
   assert_int_equal(rn_rpc_server_stats(w->rpc_server)->drain_admits, 0);
 }
 
+/* A request of several packets, which needs no credit, and takes half a second to arrive. */
+static void upload(void) {
+  const struct rn_context x = { .has = RN_HAS(TRAITS) | RN_HAS(TIME_LEFT),
+                                .traits = RN_TRAIT_LAST_RESORT,
+                                .time_left_ns = 1500 * MS };
+  struct rn_rpc_client_call *c;
+  asked = (struct outcome){ 0 };
+  w->client_host->link.rate_bytes_s = 40000;
+  w->client_host->link.queue_ns = 1000 * MS;
+  assert_int_equal(rn_rpc_client_call_copied(w->rpc_client, director, "app.echo", &x,
+                                             pattern(20000), 20000, 0, on_done, &asked, &c),
+                   RN_OK);
+}
+
+TEST_WITH(a_drain_counts_a_small_upload_that_it_has_admitted, begin_with_two_lcores, stop) {
+  const struct rn_rpc_stats *stats = rn_rpc_server_stats(w->rpc_server);
+  places[0].app.holds = true;
+  (void)ask("app.echo", 5, &watched);
+  turns(10);
+  rn_rpc_server_drain_within(w->rpc_server, 0, HOUR_MS * MS);
+  second_lcore_begins(false, 0);
+  upload();
+  turns(100);
+  fake_end(&places[0].app, fake_any(&places[0].app), RN_UP_REPLY, "");
+  turns(800);
+  assert_int_equal(places[0].app.count, 1);
+  assert_int_equal(stats->drain_admits, 1); /* or the handler's own calls would be refused */
+  fake_end(&places[0].app, fake_any(&places[0].app), RN_UP_REPLY, "");
+  turns(500);
+  assert_true(asked.done == 1 && asked.err == RN_OK);
+  assert_int_equal(stats->drain_admits, 0);
+}
+
+TEST_WITH(a_refusal_at_the_head_counts_as_a_request, begin_with_two_lcores, stop) {
+  const struct rn_rpc_stats *stats = rn_rpc_server_stats(w->rpc_server);
+  rn_rpc_server_drain_within(w->rpc_server, 0, HOUR_MS * MS);
+  second_lcore_begins(false, 0);
+  turns(200);
+  upload();
+  turns(100);
+  assert_int_equal(stats->errors_draining, 1);
+  assert_int_equal(stats->requests, 1);
+  turns(1000);
+}
+
 TEST_WITH(an_announcement_judges_only_calls_of_a_last_resort, begin_with_two_lcores, stop) {
   rn_rpc_server_drain_within(w->rpc_server, 1000 * MS, HOUR_MS * MS);
   second_lcore_begins(true, 0);
