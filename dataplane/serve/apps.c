@@ -580,8 +580,12 @@ static size_t horizons_at(const struct rn_topo *t) {
   return log_at(t) + sizeof(struct rn_outcome_log);
 }
 
-static size_t shared_bytes(const struct rn_topo *t) {
+static size_t called_at(const struct rn_topo *t) {
   return horizons_at(t) + t->lcore_count * sizeof(struct apps_horizons);
+}
+
+static size_t shared_bytes(const struct rn_topo *t) {
+  return called_at(t) + RN_ATTACH_APPS_MAX * sizeof(_Atomic uint32_t);
 }
 
 static size_t footprint(const struct rn_topo *t) { return layout_of(t).total; }
@@ -598,6 +602,7 @@ static int init(void *self, const struct rn_module_env *env, void *shared) {
   apps_methods_init(a);
   rn_outcomes_init(&a->outcomes, (void *)((uint8_t *)shared + log_at(env->topo)),
                    env->topo->lcore_count, env->lcore_idx);
+  a->called = (void *)((uint8_t *)shared + called_at(env->topo));
   const struct rn_share_config share = { .total = cfg->apps.waiting,
                                          .holders = cfg->limits.connections };
   rn_share_init((uint8_t *)self + l.waiting, &share, &a->waiting);

@@ -149,7 +149,18 @@ static uint64_t key_of(const struct app_method *m) {
   return (uint64_t)m->wait.name_hash << 1U | (m->handler.kind == RN_HANDLER_STREAMING);
 }
 
+/* A slot in use does not show that a trial has begun, because an upload or a grant holds one too. */
+static void shorten_trials(struct apps *a) {
+  RN_BITSET_EACH (idx, &a->admission.on_trial) {
+    if (atomic_load(&a->called[idx]) == a->apps[idx].generation)
+      rn_admission_try(&a->admission, idx,
+                       rn_least(a->admission.threads[idx].trial_ns, apps_now(a) + RN_TRIAL_NS));
+  }
+}
+
 void apps_outliers_hear(struct apps *a) {
+  if (a->admission.on_trial.count != 0)
+    shorten_trials(a);
   for (struct rn_outcome o; rn_outcomes_next(&a->outcomes, &o);) {
     if (a->apps[o.scope].generation != o.peer)
       continue;
@@ -229,6 +240,7 @@ void apps_outliers_serves(struct apps *a, const struct attached *app, const stru
 }
 
 void apps_outliers_first_call(struct apps *a, const struct attached *app) {
+  atomic_store(&a->called[app->idx], app->generation);
   if (rn_bitset_has(&a->admission.on_trial, app->idx))
     rn_admission_try(&a->admission, app->idx, apps_now(a) + RN_TRIAL_NS);
 }

@@ -265,6 +265,8 @@ struct apps {
   uint32_t job_next;
   struct rn_stats_apps stats;
   struct rn_outcomes outcomes;
+  /* Shared, by attachment: its generation, once any lcore has given it a call. */
+  _Atomic uint32_t *called;
   struct rn_admission admission;
   uint32_t withheld[RN_ADMISSION_COUNTS]; /* apps_queue_withhold */
   struct apps_say says[APPS_SAYS];
@@ -438,7 +440,7 @@ uint32_t apps_room_resume(struct apps *a, struct attached *app);
 void apps_room_came(struct rn_call *rpc);
 
 /* apps_outliers.c */
-/* Counts the calls of other lcores. Call it if rn_outcomes_has_news. */
+/* Counts the calls of other lcores. Call it if rn_outcomes_has_news, and before each pass. */
 void apps_outliers_hear(struct apps *a);
 /* c was given to its attachment, and its method has `trouble`. */
 void apps_outliers_given(struct app_call *c);

@@ -179,7 +179,7 @@ void rn_admission_thread(struct rn_admission *a, uint32_t thread, struct rn_thre
 /* Whether the thread takes new calls from now on. */
 void rn_admission_open(struct rn_admission *a, uint32_t thread, bool is_open);
 /* Until then, the thread gets one call at a time, of all methods that declare slots. That ends when
- * it answers a call, or has run one for RN_TRIAL_NS, which is short because slots may idle. */
+ * it answers a call. Its first call should leave it RN_TRIAL_NS: little, since slots may idle. */
 void rn_admission_try(struct rn_admission *a, uint32_t thread, uint64_t until_ns);
 #define RN_TRIAL_NS UINT64_C(750000000)
 /* The thread serves the method from now on. group: below RN_GROUPS, or RN_GROUP_FREE. */

@@ -27,8 +27,6 @@ void rn_admission_try(struct rn_admission *a, uint32_t thread, uint64_t until_ns
 static __attribute__((noinline)) void end_trials(struct rn_admission *a) {
   RN_BITSET_EACH (thread, &a->on_trial) {
     struct rn_thread *t = &a->threads[thread];
-    if (t->open == 0 && rn_slots_used(&a->slots, thread) > 0) /* another lcore has given a call */
-      t->trial_ns = rn_least(t->trial_ns, admission_now(a) + RN_TRIAL_NS);
     if (admission_now(a) >= t->trial_ns) {
       t->slots = t->own_slots;
       rn_bitset_remove(&a->on_trial, thread);

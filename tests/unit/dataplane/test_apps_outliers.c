@@ -176,6 +176,31 @@ TEST_WITH(an_upload_that_holds_its_slot_is_no_part_of_the_trial, begin, stop) {
   }
 }
 
+TEST_WITH(on_another_lcore_a_call_begins_the_trial_and_an_upload_does_not, begin, stop) {
+  static struct outcome outcomes[2];
+  next_places = 3;
+  (void)attach_app(0);
+  (void)close_app(0);
+  next_places = 3;
+  struct fake_app *successor = attach_app(1);
+  successor->holds = true;
+  assert_true(rn_slots_take(&module->admission.slots, 1, 1));
+  for (uint32_t i = 0; i < 2; i++)
+    ask("app.echo", 5, &outcomes[i]);
+  turns(950);
+  assert_int_equal(successor->count, 0);
+  atomic_store(&module->called[1], places[1].generation);
+  turns(500);
+  assert_int_equal(successor->count, 0);
+  turns(450);
+  assert_int_equal(successor->count, 2);
+  rn_slots_give(&module->admission.slots, 1);
+  while (successor->count > 0) {
+    fake_end(successor, fake_any(successor), RN_UP_REPLY, "");
+    turns(10);
+  }
+}
+
 TEST_WITH(a_crash_loop_is_forgotten_after_a_minute, begin, stop) {
   assert_int_equal(calls_of_successor(100, 61000, 50), 3);
 }
