@@ -31,7 +31,7 @@ SET_UP = [
     set_up("imitated card", Pace.FIRST, "rn_build clang programs tests/card/rpcnet-dataplane tests/card/device/rpcnet-dataplane tests/card/rpcnet-port-test", "ngtcp2"),
     set_up("last release", Pace.FIRST, "tests/released/build last >/dev/null || [ $? = 3 ]", "build/clang"),  # 3: no history, so the test skips
     set_up("guarded programs", Pace.FIRST, "rn_build release guarded", "build/release"),
-    set_up("benchmarks", Pace.FIRST, "rn_build release", "build/release"),
+    set_up("benchmarks", Pace.FIRST, "rn_build release benches", "build/release"),
     # Without Docker there is no image, and the programs that need it skip.
     set_up("runtime", Pace.FIRST, "! docker info >/dev/null 2>&1 || rn_system runtime >/dev/null"),
     set_up("image", Pace.FIRST, f"! docker info >/dev/null 2>&1 || RPCNET_BUILD=build/release tools/image {IMAGE}", "build/release", "runtime"),
