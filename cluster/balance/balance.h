@@ -233,8 +233,9 @@ static inline struct rn_outcome rn_bal_outcome_of(const struct rn_bal_ticket *t,
 /* Counts a call of another lcore. */
 void rn_bal_heard(struct rn_bal *b, const struct rn_outcome *o);
 
-/* Whether t's worker now fails call after call, while a peer serves the method. */
-bool rn_bal_regrets(struct rn_bal *b, const struct rn_bal_ticket *t, uint64_t now_ns);
+/* Whether t's worker now fails call after call, while a peer serves the method.
+ * sure: only an ejection counts. */
+bool rn_bal_regrets(struct rn_bal *b, const struct rn_bal_ticket *t, bool sure, uint64_t now_ns);
 
 /* Adds a worker. Above RN_BAL_TRIED_MAX, the oldest one is dropped. */
 void rn_bal_tried_add(struct rn_bal_tried *tried, uint64_t key);

@@ -247,13 +247,13 @@ bool rn_bal_watches(struct rn_bal *b, const struct rn_bal_ticket *t, uint64_t no
   return m != NULL && (m->answers.errors > 0 || m->lateness.crowded_to_ns != 0);
 }
 
-bool rn_bal_regrets(struct rn_bal *b, const struct rn_bal_ticket *t, uint64_t now_ns) {
+bool rn_bal_regrets(struct rn_bal *b, const struct rn_bal_ticket *t, bool sure, uint64_t now_ns) {
   struct method *m = b->watching ? method_find(b, t->method, now_ns) : NULL;
   const struct record *r = m != NULL && item_of(b, t) ? record_find(b, m, item_of(b, t)) : NULL;
   if (r == NULL || r->track.errors_in_row < RN_ERRORS_LEAST || t->begin_ns >= r->used_ns)
     return false;
   method_survey(b, m, now_ns);
-  return (r->track.suspect || r->track.outlier.state == RN_OUTLIER_OUT) &&
+  return ((r->track.suspect && !sure) || r->track.outlier.state == RN_OUTLIER_OUT) &&
          b->eligible > m->lacking_count + m->failing_count + r->track.suspect;
 }
 

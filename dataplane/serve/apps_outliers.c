@@ -219,7 +219,11 @@ void apps_outliers_crashed(struct apps *a, const struct attached *app) {
     struct app_method *m = RN_LIST_ENTRY(n, struct app_method, node);
     if (!rn_bitset_has(&m->wait.threads, app->idx))
       continue;
-    if (now_ns - app->attached_ns < YOUNG_NS)
+    const bool is_young = now_ns - app->attached_ns < YOUNG_NS;
+    /* No dispatcher can take these back, and each successor would crash with the next one. */
+    if (is_young && now_ns < m->loops_until_ns && m->wait.threads.count == 1)
+      apps_queue_turn_back_whole(a, m);
+    if (is_young)
       m->loops_until_ns = now_ns + LOOP_NS;
     if (m->wait.threads.count > 1 && (m->trouble != NULL || now_ns < m->loops_until_ns))
       count(a, m,

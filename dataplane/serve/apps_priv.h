@@ -384,6 +384,8 @@ struct rn_status apps_queue_status(const struct app_call *c, enum rn_reason why)
 void apps_queue_refuse(struct apps *a, struct app_call *c, enum rn_reason why);
 /* Whether c's client would send it to another node after a refusal. */
 bool apps_can_go_elsewhere(const struct app_call *c);
+/* Turns back m's large requests that wait whole, if their clients can upload them again. */
+void apps_queue_turn_back_whole(struct apps *a, const struct app_method *m);
 /* A call or claim that waits for m; NULL: none does. */
 struct app_call *apps_queue_first(const struct app_method *m);
 /* Brings a->stats up to date, and adds to out->queue. */

@@ -187,6 +187,17 @@ void apps_queue_note_whole(struct apps *a, struct app_call *c) {
     rn_list_push_back(&a->whole, &c->node);
 }
 
+void apps_queue_turn_back_whole(struct apps *a, const struct app_method *m) {
+  for (struct rn_list *n = a->whole.next; n != &a->whole;) {
+    struct app_call *c = RN_LIST_ENTRY(n, struct app_call, node);
+    n = n->next;
+    if (c->method != m || !c->is_dispatched || !context_has(c, RN_HAS(ATTEMPTS)))
+      continue;
+    a->admission.stats.turned_back++;
+    send_away(a, c, RN_TURNED_BACK);
+  }
+}
+
 void apps_queue_unplaced(struct apps *a, struct app_call *c, enum rn_verdict verdict) {
   RN_BITSET_EACH (i, &c->method->wait.threads)
     a->apps[i].full += rn_bitset_has(&a->admission.open, i);

@@ -258,11 +258,11 @@ static void note_refuser(struct rn_proxy *f, const struct rn_bal_ticket *t) {
   f->refusers[0] = (struct refuser){ t->key, t->method, rn_wheel_now(f->wheel) };
 }
 
-static bool on_regrets(void *ctx, uint32_t worker) {
+static bool on_regrets(void *ctx, uint32_t worker, bool sure) {
   struct rn_proxy *f = ctx;
   const struct slot *s = rn_slab_at(f->slots, worker);
   return !s->to_leaver &&
-         rn_bal_regrets(f->routes[s->route].bal, &s->ticket, rn_wheel_now(f->wheel));
+         rn_bal_regrets(f->routes[s->route].bal, &s->ticket, sure, rn_wheel_now(f->wheel));
 }
 
 static bool on_replied(void *ctx, uint32_t worker, const struct rn_forward_reply *r) {
@@ -287,7 +287,7 @@ static bool on_replied(void *ctx, uint32_t worker, const struct rn_forward_reply
       : r->is_answer ? RN_BAL_RESULT
                      : rn_bal_reply_of_error(b, &s->ticket, r->text, r->text_bytes);
   count_error(f, s, reply, r->code);
-  if (reply == RN_BAL_ERROR && on_regrets(f, worker))
+  if (reply == RN_BAL_ERROR && on_regrets(f, worker, false))
     rn_forward_recall(f->forward);
   if (r->code == RPCNET_CODE_RESOURCE_EXHAUSTED && !r->is_answer &&
       rn_wire_is_overloaded(r->text, r->text_bytes))

@@ -171,9 +171,9 @@ struct rn_forward_ops {
   /* Tells what a worker answers, before `ended`. Returns true if the worker lacks the
    * method. May be NULL. */
   bool (*replied)(void *ctx, uint32_t worker, const struct rn_forward_reply *r);
-  /* Whether the worker has turned out to fail the call's method since it was picked. May be NULL if
-   * the owner never calls rn_forward_recall. */
-  bool (*regrets)(void *ctx, uint32_t worker);
+  /* Whether the worker has turned out to fail the call's method since it was picked. sure: a
+   * suspicion is not enough. May be NULL if the owner never calls rn_forward_recall. */
+  bool (*regrets)(void *ctx, uint32_t worker, bool sure);
   /* Tells a worker's load report, before `ended`. May be NULL. */
   void (*reported)(void *ctx, uint32_t worker, uint32_t open_calls, uint64_t latency_ns);
   /* The end of an answer was passed on. May be NULL. */

@@ -16,7 +16,8 @@ static bool is_unsent(const struct fwd_try *t) {
  * each request back and forth. */
 static bool may_recall(const struct fwd_call *k) {
   return k->kind == RN_HANDLER_UNARY && k->response == RESPONSE_AWAITED && !k->was_recalled &&
-         k->replay != REPLAY_NONE && try_is_live(&k->tries[0]) != try_is_live(&k->tries[1]);
+         (k->replay != REPLAY_NONE || k->resends) &&
+         try_is_live(&k->tries[0]) != try_is_live(&k->tries[1]);
 }
 
 /* The upload begins anew, which must fit the caller's deadline. */
@@ -25,14 +26,20 @@ static bool has_time(const struct fwd_try *t) {
   return now_ns + (now_ns - t->begun_ns) < t->call->expires_ns;
 }
 
+/* A request that only its client keeps has to cross the client's link again. That would delay the
+ * client's other calls after each run of bad inputs, so it takes an ejection. */
 static void recall(struct fwd_call *k) {
   struct fwd_try *t = k->last;
+  const bool goes_back = k->replay == REPLAY_NONE;
   if (!may_recall(k) || !try_is_live(t) || !is_unsent(t) || !has_time(t) ||
-      !k->f->ops->regrets(k->f->ctx, t->worker))
+      !k->f->ops->regrets(k->f->ctx, t->worker, goes_back))
     return;
   const bool was_refused = k->reading.refused;
   k->was_recalled = k->reading.refused = true; /* so that the try does not count as one that ran */
-  if (!try_again(t, (struct rn_setback){ .kind = RN_SETBACK_UNSENT }, RN_FORWARD_RECALLED, NULL))
+  if (goes_back)
+    try_failed(t, RN_SETBACK_UNSENT, RN_FORWARD_RECALLED, RN_REASON_FWD_BROKEN);
+  else if (!try_again(t, (struct rn_setback){ .kind = RN_SETBACK_UNSENT }, RN_FORWARD_RECALLED,
+                      NULL))
     k->reading.refused = was_refused;
 }
 

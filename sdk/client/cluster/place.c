@@ -409,7 +409,7 @@ bool rn_place_jobs(struct rn_cluster_client *c) {
 
 bool rn_place_regrets(struct rn_cluster_client *c, const struct rn_choice *choice) {
   return choice->pool != NULL &&
-         rn_bal_regrets(choice->pool->bal, &choice->ticket, rn_cluster_client_now(c));
+         rn_bal_regrets(choice->pool->bal, &choice->ticket, false, rn_cluster_client_now(c));
 }
 
 void rn_place_tell(struct rn_cluster_client *c, struct rn_choice *choice, enum rn_bal_reply reply) {

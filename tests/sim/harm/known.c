@@ -53,7 +53,11 @@ static bool precedes_comparison(const struct workload *w, const struct harm_call
   /* Tiny requests all leave in the first congestion window, and a slow link loses many of them. */
   const bool is_resent = is_slow_cluster_client(u) && u->bytes == 0;
   const bool is_bound = u->gap_ms == 0 && (is_uploaded || is_resent);
+  /* Large requests that share a slow link give their slots back, and are whole at the same time. */
+  const bool is_crowded = passes_director(u) && u->streams == 0 && u->bytes > FIRST_WINDOW &&
+                          (uint64_t)u->calls * LEAST_RATE > u->link_bytes_s;
   const uint32_t way_ms = is_bound                  ? fates[call].begun_ms - calls->of[call].at_ms
+                          : is_crowded              ? NOTICED_MS
                           : u->path == PATH_CLUSTER ? IN_FLIGHT * 1000 / u->link_bytes_s
                                                     : 0;
   const uint32_t at_ms = MAX(fates[call].begun_ms, w->trouble_at_ms + way_ms) - way_ms;
