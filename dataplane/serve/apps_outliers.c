@@ -220,8 +220,10 @@ void apps_outliers_crashed(struct apps *a, const struct attached *app) {
     if (!rn_bitset_has(&m->wait.threads, app->idx))
       continue;
     const bool is_young = now_ns - app->attached_ns < YOUNG_NS;
+    if (now_ns >= m->loops_until_ns)
+      m->loops_from_ns = now_ns;
     /* No dispatcher can take these back, and each successor would crash with the next one. */
-    if (is_young && now_ns < m->loops_until_ns && m->wait.threads.count == 1)
+    if (is_young && app->attached_ns > m->loops_from_ns && m->wait.threads.count == 1)
       apps_queue_turn_back_whole(a, m);
     if (is_young)
       m->loops_until_ns = now_ns + LOOP_NS;

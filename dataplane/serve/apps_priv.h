@@ -70,14 +70,15 @@ struct app_method {
   struct apps *apps;
   struct app_trouble *trouble; /* NULL: it has had no error lately */
 
-  struct rn_list node;                  /* apps.methods; free ones: apps.free_methods */
-  struct rn_wait_method wait;           /* which attachments serve it, and what waits for them */
-  struct rn_timer gone;                 /* runs while no attachment serves it */
-  uint64_t gone_ns;                     /* since when */
-  uint64_t loops_until_ns;              /* until then, its new attachments begin with a trial */
-  uint32_t calls;                       /* calls that use the handler */
-  uint8_t state;                        /* enum app_method_state */
-  struct rn_bitset idempotent;          /* attachments for which it is idempotent */
+  struct rn_list node;         /* apps.methods; free ones: apps.free_methods */
+  struct rn_wait_method wait;  /* which attachments serve it, and what waits for them */
+  struct rn_timer gone;        /* runs while no attachment serves it */
+  uint64_t gone_ns;            /* since when */
+  uint64_t loops_from_ns;      /* the first crash of a loop, which may end several attachments */
+  uint64_t loops_until_ns;     /* until then, its new attachments begin with a trial */
+  uint32_t calls;              /* calls that use the handler */
+  uint8_t state;               /* enum app_method_state */
+  struct rn_bitset idempotent; /* attachments for which it is idempotent */
   uint16_t numbers[RN_ATTACH_APPS_MAX]; /* the attachments' numbers for it, by place */
   char name[RN_MSG_APP_SERVE_TAIL_MAX + 1];
   uint64_t schemas[RN_ATTACH_APPS_MAX]; /* by place, as apps_schema_fits last found; 0: not yet */
