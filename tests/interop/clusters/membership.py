@@ -7,6 +7,7 @@ import re
 import subprocess
 import threading
 import time
+from pathlib import Path
 from types import SimpleNamespace
 
 from .common import SLOW_S, SOON_S, alive_share, at_once, case, check_pools, entry_of, in_time, limit, pool, state_of, tags_of
@@ -169,6 +170,9 @@ def leave(world):
 @case("the director is killed and started again: it selects all workers as before", "director worker1 worker2 worker3", limit_s=150)
 def director_restart(world):
     director, workers, sampler = pool(world)
+    if director.is_ours:  # it writes its members after a pause, and a published worker does not come back by itself
+        stored = Path(director.directory, "members.json")
+        until(lambda: stored.exists() and all(w.addr in stored.read_text() for w in workers), SLOW_S, "all workers in the state file")
     director.kill()
     time.sleep(3)
     director.start()
