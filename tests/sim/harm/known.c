@@ -226,8 +226,10 @@ static bool joins_unseen_queue(const struct workload *w, const struct harm_calls
     return false;
   for (uint32_t i = 0; i < calls->count; i++) {
     const struct harm_call *other = &calls->of[i];
-    if (w->users[other->user].path == PATH_DIRECT &&
-        workload_pool(w, other->user) == workload_pool(w, c->user) && other->ready_ms < c->at_ms &&
+    const struct harm_user *u = &w->users[other->user];
+    /* ready_ms allows twice the time of an outage, but a request can come right after it. */
+    if (u->path == PATH_DIRECT && workload_pool(w, other->user) == workload_pool(w, c->user) &&
+        other->at_ms < c->at_ms && other->ready_ms < c->at_ms + u->pause_ms &&
         MIN(fates[i].begun_ms, fates[i].ended_ms) > c->at_ms + HARM_IDLE_MS)
       return true;
   }
