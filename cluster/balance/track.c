@@ -57,6 +57,7 @@ void rn_track_row(struct rn_track *t, struct rn_answers all, bool error, uint64_
     t->row_results = all.results;
     t->row_ns = begin_ns;
   }
+  t->row_results += !error; /* its own results do not show that a peer does better */
   if (error || begin_ns >= t->row_ns)
     t->errors_in_row = error ? (uint8_t)rn_least(t->errors_in_row + 1U, UINT8_MAX) : 0;
   t->error_ns = error ? end_ns - rn_least(begin_ns, end_ns) + 1 : t->error_ns;

@@ -126,4 +126,9 @@ static const struct finding {
   { "large_uploads_leave_an_ejected_worker",
     "workers=2 trouble=1 trouble_ms=600000 1.calls=80 1.gap_ms=600 1.patience_ms=300000 "
     "1.bytes=160000 1.link_bytes_s=100000" },
+  { "a_suspects_own_result_does_not_prolong_its_pause",
+    "seed=8 directors=2 director_lcores=4 workers=2 worker_lcores=4 processes=2 trouble=4 "
+    "trouble_ms=60000 strikes_worker=1 0.calls=1 0.bytes=1000000 0.link_bytes_s=1000000 "
+    "3.calls=150 3.at_ms=1000 3.gap_ms=80 3.job_ms=20 3.jobs=2 3.bad_first=5 3.bad_calls=40 "
+    "3.link_bytes_s=1000000" },
 };
