@@ -173,7 +173,8 @@ TEST_WITH(a_method_is_idempotent_only_while_all_its_versions_are, begin_with_one
 
 TEST_WITH(a_large_request_of_an_unknown_method_is_refused_at_its_head, begin_with_one_place, stop) {
   assert_int_equal(job(dispatcher, "nothing", 1u << 20)->code, RPCNET_CODE_UNIMPLEMENTED);
-  assert_int_equal(rn_rpc_server_stats(w->rpc_server)->requests, 0);
+  assert_in_range(rn_quic_stats(w->server.q)->rx_bytes, 1, 2 * RN_QUIC_FIRST_WINDOW);
+  assert_int_equal(rn_rpc_server_stats(w->rpc_server)->requests, 1);
 }
 
 static void drain(void) {
