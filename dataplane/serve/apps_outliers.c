@@ -149,7 +149,7 @@ static uint64_t key_of(const struct app_method *m) {
   return (uint64_t)m->wait.name_hash << 1U | (m->handler.kind == RN_HANDLER_STREAMING);
 }
 
-/* A slot in use does not show that a trial has begun, because an upload or a grant holds one too. */
+/* A slot in use does not show that a trial has begun: an upload or a grant holds one too. */
 static void shorten_trials(struct apps *a) {
   RN_BITSET_EACH (idx, &a->admission.on_trial) {
     if (atomic_load(&a->called[idx]) == a->apps[idx].generation)
