@@ -212,6 +212,14 @@ void apps_outliers_probe_lost(struct app_call *c) {
 
 /* ---- crash loops ---- */
 
+/* Any of its calls may have caused the crash, so a probe has to outlast the oldest one. */
+static uint64_t time_to_crash_ns(const struct apps *a, const struct attached *app) {
+  if (rn_list_empty(&app->calls))
+    return 0;
+  const struct app_call *oldest = RN_LIST_ENTRY(app->calls.next, struct app_call, node);
+  return rn_least(apps_now(a) - oldest->entry.placed_ns, YOUNG_NS);
+}
+
 void apps_outliers_crashed(struct apps *a, const struct attached *app) {
   const uint64_t now_ns = apps_now(a);
   apps_outliers_hear(a);
@@ -234,8 +242,10 @@ void apps_outliers_crashed(struct apps *a, const struct attached *app) {
                                   .scope = (uint16_t)app->idx,
                                   .kind = true,
                                   .was_probe = true });
-    if (m->trouble != NULL)
-      rn_bitset_add(&m->trouble->crashed, app->idx);
+    if (m->trouble == NULL)
+      continue;
+    m->trouble->of[app->idx].error_ns = time_to_crash_ns(a, app) + 1;
+    rn_bitset_add(&m->trouble->crashed, app->idx);
   }
 }
 

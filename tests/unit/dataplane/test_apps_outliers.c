@@ -208,3 +208,37 @@ TEST_WITH(a_crash_loop_is_forgotten_after_a_minute, begin, stop) {
 TEST_WITH(one_crash_of_an_old_process_costs_its_successor_nothing, begin, stop) {
   assert_int_equal(calls_of_successor(11000, 0, 50), 3);
 }
+
+static void attach_with_three_slots(uint32_t i) {
+  next_places = 3;
+  apps[i] = attach_app(i);
+  apps[i]->holds = true;
+}
+
+/* It crashes 5 s into its jobs, which is longer than three probes take after a quick error. */
+TEST_WITH(a_probe_does_not_pass_before_its_process_would_crash, begin, stop) {
+  static struct outcome outcomes[8192];
+  const struct rn_rpc_server_config cfg = { .max_request_bytes = 4096,
+                                            .max_item_bytes = 4096,
+                                            .request_timeout_ns = 30000 * MS };
+  uint32_t asked = 0, busy_rounds = 0, most_after_ejection = 0;
+  assert_int_equal(rn_rpc_server_configure(w->rpc_server, &cfg), RN_OK);
+  attach_with_three_slots(0);
+  attach_with_three_slots(1);
+  for (uint32_t round = 0; round < 900; round++) {
+    for (uint32_t i = 0; i < 6; i++)
+      ask("app.echo", 5, &outcomes[asked++]);
+    for (uint32_t step = 0; step < 4; step++) {
+      turns(25);
+      while (apps[1]->count > 0)
+        fake_end(apps[1], fake_any(apps[1]), RN_UP_REPLY, "");
+    }
+    if (stats().ejected > 0 && apps[0]->count > most_after_ejection)
+      most_after_ejection = apps[0]->count;
+    if (apps[0]->count > 0 && ++busy_rounds % 50 == 0) {
+      (void)close_app(0);
+      attach_with_three_slots(0);
+    }
+  }
+  assert_int_equal(most_after_ejection, 1);
+}
