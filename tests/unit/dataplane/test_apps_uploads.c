@@ -254,3 +254,62 @@ TEST_WITH(the_time_of_an_upload_does_not_count_when_it_queues, begin_with_one_pl
 TEST_WITH(the_time_of_an_upload_does_not_count_when_it_queues_again, begin_with_one_place, stop) {
   serve_after_restart(outlast_the_application(true));
 }
+
+/* A director's uploads wait whole when an old process ends. Their client keeps them. */
+static void strand_whole_requests(uint32_t count, uint64_t timeout_ms) {
+  enum { PARAMS = 100000, MOST = 8 };
+  static uint8_t request[64 + RN_WIRE_REQUEST_HEAD_BYTES(8) + PARAMS];
+  const struct rn_context x = { .has = RN_HAS(NO_QUEUE) | RN_HAS(ATTEMPTS) | RN_HAS(TIME_LEFT),
+                                .attempts = 1,
+                                .time_left_ns = timeout_ms * MS };
+  const size_t block = rn_context_put(&x, request, 64);
+  struct rn_quic_stream *s[MOST];
+  assert_true(block != 0 && count <= MOST);
+  rn_wire_request_head(request + block, 1, "app.echo", 8, PARAMS);
+  allow_large_and_slow();
+  for (uint32_t i = 0; i < count; i++) {
+    const size_t len = block + RN_WIRE_REQUEST_HEAD_BYTES(8) + PARAMS - 1;
+    if (i > 0)
+      finish();
+    assert_int_equal(rn_quic_stream_open(dispatcher, &s[i]), RN_OK);
+    rn_quic_stream_own(s[i], &rn_quic_stream_ignored, NULL);
+    assert_int_equal(rn_quic_stream_write(s[i], request, len, false), RN_OK);
+    turns(300);
+    job(other, "app.echo", 5); /* takes the upload's slot */
+    turns(50);
+  }
+  for (uint32_t i = 0; i < count; i++)
+    assert_int_equal(rn_quic_stream_write(s[i], "", 1, false), RN_OK);
+  turns(10000);
+  (void)close_app(0);
+  assert_int_equal(stats().waiting, count);
+}
+
+/* Each thread is an attachment with one slot, and ends by itself. */
+static void crash_young_process(uint32_t threads) {
+  next_places = 1;
+  for (uint32_t i = 0; i < threads; i++)
+    attach_app(i)->holds = true;
+  turns(20);
+  for (uint32_t i = 0; i < threads; i++)
+    (void)close_app(i);
+}
+
+TEST_WITH(whole_requests_go_back_after_two_crashes_but_not_after_one_of_two_threads,
+          begin_with_one_place, stop) {
+  strand_whole_requests(6, 30000);
+  crash_young_process(2);
+  assert_int_equal(module->admission.stats.turned_back, 0);
+  assert_int_equal(stats().waiting, 4);
+  crash_young_process(1);
+  assert_int_equal(module->admission.stats.turned_back, 3);
+  assert_int_equal(stats().waiting, 0);
+}
+
+TEST_WITH(they_stay_if_there_is_no_time_to_upload_them_again, begin_with_one_place, stop) {
+  strand_whole_requests(6, 18000);
+  crash_young_process(1);
+  crash_young_process(1);
+  assert_int_equal(module->admission.stats.turned_back, 0);
+  assert_int_equal(stats().waiting, 4);
+}
