@@ -187,18 +187,11 @@ void apps_queue_note_whole(struct apps *a, struct app_call *c) {
     rn_list_push_back(&a->whole, &c->node);
 }
 
-/* The upload begins anew elsewhere, which must fit the caller's deadline. */
-static bool has_time_to_upload(const struct apps *a, const struct app_call *c) {
-  const uint64_t now_ns = apps_now(a), deadline_ns = rn_call_deadline(c->rpc);
-  return deadline_ns == 0 || now_ns + (now_ns - c->entry.w.since_ns) < deadline_ns;
-}
-
 void apps_queue_turn_back_whole(struct apps *a, const struct app_method *m) {
   for (struct rn_list *n = a->whole.next; n != &a->whole;) {
     struct app_call *c = RN_LIST_ENTRY(n, struct app_call, node);
     n = n->next;
-    if (c->method != m || !c->is_dispatched || !context_has(c, RN_HAS(ATTEMPTS)) ||
-        !has_time_to_upload(a, c))
+    if (c->method != m || !c->is_dispatched || !context_has(c, RN_HAS(ATTEMPTS)))
       continue;
     a->admission.stats.turned_back++;
     send_away(a, c, RN_TURNED_BACK);

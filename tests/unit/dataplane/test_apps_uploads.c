@@ -256,12 +256,10 @@ TEST_WITH(the_time_of_an_upload_does_not_count_when_it_queues_again, begin_with_
 }
 
 /* A director's uploads wait whole when an old process ends. Their client keeps them. */
-static void strand_whole_requests(uint32_t count, uint64_t timeout_ms) {
+static void strand_whole_requests(uint32_t count) {
   enum { PARAMS = 100000, MOST = 8 };
   static uint8_t request[64 + RN_WIRE_REQUEST_HEAD_BYTES(8) + PARAMS];
-  const struct rn_context x = { .has = RN_HAS(NO_QUEUE) | RN_HAS(ATTEMPTS) | RN_HAS(TIME_LEFT),
-                                .attempts = 1,
-                                .time_left_ns = timeout_ms * MS };
+  const struct rn_context x = { .has = RN_HAS(NO_QUEUE) | RN_HAS(ATTEMPTS), .attempts = 1 };
   const size_t block = rn_context_put(&x, request, 64);
   struct rn_quic_stream *s[MOST];
   assert_true(block != 0 && count <= MOST);
@@ -297,19 +295,11 @@ static void crash_young_process(uint32_t threads) {
 
 TEST_WITH(whole_requests_go_back_after_two_crashes_but_not_after_one_of_two_threads,
           begin_with_one_place, stop) {
-  strand_whole_requests(6, 30000);
+  strand_whole_requests(6);
   crash_young_process(2);
   assert_int_equal(module->admission.stats.turned_back, 0);
   assert_int_equal(stats().waiting, 4);
   crash_young_process(1);
   assert_int_equal(module->admission.stats.turned_back, 3);
   assert_int_equal(stats().waiting, 0);
-}
-
-TEST_WITH(they_stay_if_there_is_no_time_to_upload_them_again, begin_with_one_place, stop) {
-  strand_whole_requests(6, 18000);
-  crash_young_process(1);
-  crash_young_process(1);
-  assert_int_equal(module->admission.stats.turned_back, 0);
-  assert_int_equal(stats().waiting, 4);
 }
