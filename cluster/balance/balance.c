@@ -107,10 +107,8 @@ static void carry_over(struct rn_bal *b, const struct rn_worker_set *snapshot) {
     items[i].weight = w[i].weight;
     items[i].life = hash_step(b->method_seed, w[i].key + items[i].since);
     items[i].life = hash_step(b->method_seed, items[i].life ^ (w[i].digest & RN_DIGEST_LEFT));
-    for (uint32_t word = 0; word < RN_OFFER_WORDS; word++) {
+    for (uint32_t word = 0; word < RN_OFFER_WORDS; word++)
       items[i].offered.bits[word] |= w[i].offer.bits[word];
-      items[i].life = hash_step(b->method_seed, items[i].life ^ w[i].offer.bits[word]);
-    }
     b->offers_differ |= memcmp(&w[i].offer, &w[0].offer, sizeof(w[i].offer)) != 0 ||
                         memcmp(&items[i].offered, &items[0].offered, sizeof(w[i].offer)) != 0;
     b->slots[i] = w[i].slot;

@@ -37,7 +37,7 @@ struct item {
   uint32_t weight;
   struct reported reported;
   struct rn_outlier outlier;
-  /* Differs when the worker has come back, has another offer, or a service has ended in order. */
+  /* Differs when the worker has come back, or a service has ended in order. A crash keeps it. */
   uint64_t life;
   struct rn_offer offered; /* all that the worker has offered since it was added */
 };

@@ -98,10 +98,6 @@ struct method *method_of_call(struct rn_bal *b, uint64_t key, const struct rn_ba
   return m;
 }
 
-static const struct rn_offer *offer_of(const struct rn_bal *b, const struct item *it) {
-  return &rn_worker_set_workers(b->snapshot)[it - b->items].offer;
-}
-
 static uint64_t record_key(const struct rn_bal *b, const struct method *m, const struct item *it) {
   return hash_step(b->method_seed, m->serial ^ it->life) | 1;
 }
@@ -159,6 +155,8 @@ static void mark(uint64_t *bits, uint32_t idx) { bits[idx / 64] |= (uint64_t)1 <
 static void end_ejection_if_due(struct rn_bal *b, struct method *m, struct item *it,
                                 struct record *r, uint32_t lacking, uint64_t now_ns) {
   struct rn_outlier *o = &r->track.outlier;
+  if (r->lacks && memcmp(&r->offer, offer_of(b, it), sizeof(r->offer)) != 0)
+    rn_outlier_readmit(o, now_ns);
   if (o->state == RN_OUTLIER_OUT && r->lacks && now_ns >= r->used_ns + LACK_LEAST_NS &&
       m->picks - r->method_picks >= (uint64_t)LACK_PICKS * lacking)
     o->until_ns = now_ns;
@@ -169,8 +167,7 @@ static void end_ejection_if_due(struct rn_bal *b, struct method *m, struct item 
     rn_outlier_probe_lost(o);
   if (rn_outlier_lets_in(o))
     return;
-  const uint64_t look_ns = r->lacks ? now_ns + LACK_LEAST_NS / 4 : o->until_ns;
-  m->wake_ns = look_ns < m->wake_ns ? look_ns : m->wake_ns;
+  m->wake_ns = rn_least(m->wake_ns, r->lacks ? now_ns + LACK_LEAST_NS / 4 : o->until_ns);
 }
 
 void method_survey(struct rn_bal *b, struct method *m, uint64_t now_ns) {
@@ -194,10 +191,9 @@ void method_survey(struct rn_bal *b, struct method *m, uint64_t now_ns) {
       continue;
     }
     struct record *r = record_find(b, m, &b->items[i]);
+    if (r != NULL)
+      end_ejection_if_due(b, m, &b->items[i], r, lacking, now_ns);
     if (r == NULL || r->track.outlier.state == RN_OUTLIER_IN)
-      continue;
-    end_ejection_if_due(b, m, &b->items[i], r, lacking, now_ns);
-    if (r->track.outlier.state == RN_OUTLIER_IN)
       continue;
     mark(r->lacks ? m->lacking : m->failing, i);
     m->lacking_count += r->lacks;

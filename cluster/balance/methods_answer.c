@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#include "util/minmax.h"
-
 /* An answer, with the entries of its method and its worker. */
 struct answer {
   struct rn_bal *b;
@@ -119,6 +117,7 @@ static void has_lacked(const struct answer *a) {
   if (a->r->track.outlier.state == RN_OUTLIER_OUT && a->r->lacks)
     return; /* the call began before we knew, or no worker has the method */
   a->r->used_ns = a->now_ns;
+  a->r->offer = *offer_of(a->b, a->it);
   eject(a, true);
 }
 

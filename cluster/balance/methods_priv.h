@@ -13,6 +13,7 @@
 #include "cluster/balance/lateness.h"
 #include "cluster/balance/track.h"
 #include "wait/name_key.h"
+#include "util/minmax.h"
 
 #define WAYS        8u /* places at which one key can be */
 #define FAILED_KEYS 8u
@@ -52,7 +53,8 @@ struct record {
   uint64_t blocked_ns; /* ejected for silences in a row: when their first call began; else 0 */
   uint16_t failed_keys[FAILED_KEYS]; /* rn_bal_ticket.affinity of the last errors, or 0 */
   uint16_t method_idx;
-  bool lacks; /* why the worker is out */
+  bool lacks;            /* why the worker is out */
+  struct rn_offer offer; /* when it lacked the method; another one ends the ejection */
 };
 
 /* A key of 0 marks a free place. The keys are cleared when rn_bal.watching begins. */
@@ -61,6 +63,10 @@ struct methods {
   struct method methods[RN_BAL_METHODS];
   struct record records[RN_BAL_RECORDS];
 };
+
+static inline const struct rn_offer *offer_of(const struct rn_bal *b, const struct item *it) {
+  return &rn_worker_set_workers(b->snapshot)[it - b->items].offer;
+}
 
 /* The functions that find return NULL if there is none; those that add, if there is no room. */
 struct method *method_find(struct rn_bal *b, uint64_t key, uint64_t now_ns);

@@ -121,7 +121,7 @@ static const struct finding {
     "workers=2 processes=2 0.calls=300 0.at_ms=20000 0.path=2 0.patience_ms=10000 "
     "0.bytes=20000 0.link_bytes_s=1000000" },
   { "whole_requests_leave_a_crash_loop",
-    "workers=2 trouble=3 trouble_at_ms=1000 trouble_ms=600000 1.calls=150 1.path=3 "
+    "seed=3 workers=2 trouble=3 trouble_at_ms=1000 trouble_ms=600000 1.calls=150 1.path=3 "
     "1.patience_ms=300000 1.bytes=200000 1.link_bytes_s=200000" },
   { "slow_uploads_meet_a_crash_loop",
     "workers=2 trouble=3 trouble_at_ms=10000 trouble_ms=60000 1.calls=150 1.path=3 "

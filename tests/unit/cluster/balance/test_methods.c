@@ -463,6 +463,40 @@ TEST(no_worker_is_blamed_for_a_method_that_none_offers) {
   stop();
 }
 
+/* Each crash takes the method out of the offer, and each successor puts it back. */
+TEST(an_ejection_outlasts_the_offers_of_a_crash_loop) {
+  start(RN_STRATEGY_round_robin, 3, 1);
+  let_offer(7);
+  f.errors[0][0] = 100;
+  for (uint32_t crash = 0; crash < 12 && stats()->ejected == 0; crash++) {
+    while (f.open_count == 0 || f.open[f.open_count - 1].reply != RN_BAL_ERROR)
+      run(1, 1);
+    let_offer(crash % 2 == 0 ? 6 : 7); /* the error comes before or after the next offer */
+    run(1, 1);
+    let_offer(7);
+  }
+  assert_int_equal(stats()->ejected, 1);
+  run(1, 30);
+  assert_int_equal(f.failed, 0);
+  stop();
+}
+
+TEST(all_workers_are_back_at_once_after_none_had_the_method) {
+  start(RN_STRATEGY_round_robin, 3, 1);
+  let_offer(7);
+  let_offer(0);
+  all_fail(LACKS);
+  run(1, 30);
+  for (; f.open_count > 0; f.open_count--)
+    answer(&f.open[f.open_count - 1].t, RN_BAL_UNKNOWN_METHOD, f.now_ns);
+  all_fail(0);
+  let_offer(7);
+  run(1, 30);
+  for (uint32_t i = 0; i < 3; i++)
+    assert_in_range(f.got[i][0], 9, 11);
+  stop();
+}
+
 TEST(a_new_offer_ends_what_was_learned) {
   start(RN_STRATEGY_round_robin, 3, 1);
   f.errors[0][0] = LACKS;
