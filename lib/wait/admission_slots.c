@@ -6,8 +6,8 @@
  * cache line would cost more than it saves. */
 #define SHARED_FROM_NS UINT64_C(500000)
 
-/* A director pays the average of its jobs. Or all its callers would wait whenever one of them has
- * had a longer job by chance. */
+/* Among directors, each pays the average of its jobs, or one long job would delay all its callers.
+ * The average lags when jobs change, so beside other methods or direct calls it pays in full. */
 #define SMOOTHED_JOBS 16U
 
 void rn_admission_thread(struct rn_admission *a, uint32_t thread, struct rn_thread r) {
@@ -297,7 +297,8 @@ static __attribute__((noinline)) void end_job(struct rn_admission *a, struct rn_
   rn_overload_held(overload_of(a, m), took_ns);
   if (e->w.paid_us == 0)
     e->w.origin = origin_of(a, e);
-  rn_queue_settle(&m->queue, &e->w, took_ns, e->no_queue ? SMOOTHED_JOBS : 1);
+  const bool has_rival = m->queue.clock->rival_ns > m->queue.clock->began_ns;
+  rn_queue_settle(&m->queue, &e->w, took_ns, e->no_queue && !has_rival ? SMOOTHED_JOBS : 1);
 }
 
 void admission_give(struct rn_admission *a, struct rn_entry *e) {

@@ -134,4 +134,7 @@ static const struct finding {
     "trouble_ms=60000 strikes_worker=1 0.calls=1 0.bytes=1000000 0.link_bytes_s=1000000 "
     "3.calls=150 3.at_ms=1000 3.gap_ms=80 3.job_ms=20 3.jobs=2 3.bad_first=5 3.bad_calls=40 "
     "3.link_bytes_s=1000000" },
+  { "a_short_first_job_does_not_make_a_batch_cheap",
+    "seed=8 directors=2 director_lcores=4 workers=2 0.calls=300 0.job_ms=50 0.jobs=2 1.calls=40 "
+    "1.at_ms=1000 1.method=1 1.job_ms=2000 1.jobs=1 1.patience_ms=300000" },
 };
