@@ -54,7 +54,7 @@ struct record {
   uint16_t failed_keys[FAILED_KEYS]; /* rn_bal_ticket.affinity of the last errors, or 0 */
   uint16_t method_idx;
   bool lacks;            /* why the worker is out */
-  struct rn_offer offer; /* when it lacked the method; another one ends the ejection */
+  struct rn_offer offer; /* when it lacked the method; a new offer ends the ejection */
 };
 
 /* A key of 0 marks a free place. The keys are cleared when rn_bal.watching begins. */
