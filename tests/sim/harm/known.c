@@ -218,18 +218,24 @@ static bool has_share_of_hop(const struct workload *w, const struct harm_calls *
   return passes_director(&w->users[user]) && has_neighbour && has_rival;
 }
 
-/* When the call came, a direct client had calls in a hidden queue, which no balancer sees. */
+/* When the call came, a direct client had calls in a hidden queue, or in all hidden slots of a
+ * process. No balancer sees them. */
 static bool joins_unseen_queue(const struct workload *w, const struct harm_calls *calls,
                                const struct harm_fate *fates, uint32_t call) {
   const struct harm_call *c = &calls->of[call];
   if (w->hides_slots == 0 || w->workers == 1 || w->users[c->user].path == PATH_DIRECT)
     return false;
+  uint32_t running[HARM_PROCESSES] = { 0 };
   for (uint32_t i = 0; i < calls->count; i++) {
     const struct harm_call *other = &calls->of[i];
     const struct harm_user *u = &w->users[other->user];
+    if (u->path != PATH_DIRECT || workload_pool(w, other->user) != workload_pool(w, c->user))
+      continue;
+    if (fates[i].begun_ms <= c->at_ms && fates[i].freed_ms > c->at_ms + HARM_IDLE_MS &&
+        ++running[fates[i].process] == w->slots)
+      return true;
     /* ready_ms allows twice the time of an outage, but a request can come right after it. */
-    if (u->path == PATH_DIRECT && workload_pool(w, other->user) == workload_pool(w, c->user) &&
-        other->at_ms < c->at_ms && other->ready_ms < c->at_ms + u->pause_ms &&
+    if (other->at_ms < c->at_ms && other->ready_ms < c->at_ms + u->pause_ms &&
         MIN(fates[i].begun_ms, fates[i].ended_ms) > c->at_ms + HARM_IDLE_MS)
       return true;
   }
