@@ -102,6 +102,7 @@ int rn_forward_init(void *mem, const struct rn_forward_params *p, struct rn_forw
   rn_list_init(&f->calls);
   rn_list_init(&f->smalls);
   rn_timer_init(&f->recall, recall_on_timer);
+  rn_timer_init(&f->unmarked, marks_on_timer);
   const struct rn_share_config calls = { .total = p->limits.calls,
                                          .holders = p->limits.conns,
                                          .make_room = rn_quic_make_room,

@@ -27,6 +27,15 @@ bool marks_refuse(struct fwd_call *k) {
          rn_marks_known(&k->f->marks, k->method_key) == RN_MARK_LACKING;
 }
 
+static void refuse_waiting(struct fwd_call *k) {
+  if (!k->may_have_run && marks_refuse(k))
+    end_failed(k, RN_REASON_APP_UNMARKED);
+}
+
+void marks_on_timer(struct rn_timer *timer) {
+  call_for_each(RN_LIST_ENTRY(timer, struct rn_forward, unmarked), true, refuse_waiting);
+}
+
 /* A call that has waited is no probe: it would lose its slot. */
 static enum rn_mark mark_for(struct fwd_call *k) {
   return k->place != PLACE_PLAIN && k->job.has_waited
@@ -64,6 +73,9 @@ bool marks_failed(struct fwd_try *t, struct rn_setback s) {
   }
   if (s.kind != RN_SETBACK_UNMARKED || !t->if_marked)
     return false;
+  if (!rn_dispatch_is_idle(k->f->dispatch) &&
+      rn_marks_known(&k->f->marks, k->method_key) != RN_MARK_LACKING)
+    rn_wheel_set(k->f->wheel, &k->f->unmarked, forward_now(k->f));
   rn_marks_note(&k->f->marks, k->method_key, RN_MARK_LACKING, forward_now(k->f));
   if (k->marking != MARKING_TRIED)
     return false;

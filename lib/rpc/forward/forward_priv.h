@@ -299,7 +299,7 @@ struct rn_forward {
   bool drains;
   uint64_t leavers_ns;       /* when rn_forward_try_leavers last looked at the waiting calls */
   uint64_t leavers_until_ns; /* there is no draining worker after this */
-  struct rn_timer recall;
+  struct rn_timer recall, unmarked;
   struct rn_marks marks;
   struct fwd_caller {
     uint32_t chunks;
@@ -519,6 +519,8 @@ struct fwd_terms marks_terms(const struct rn_forward *f, const struct rn_forward
                              const struct rn_rpc_arrival *a);
 /* Whether the client's RN_TRAIT_IF_MARKED is known to be in vain. */
 bool marks_refuse(struct fwd_call *k);
+/* Of rn_forward.unmarked: refuses such calls that were waiting before it was known. */
+void marks_on_timer(struct rn_timer *timer);
 /* Decides whether t, which is about to go over c, has the trait. False: it must not go there. */
 bool marks_open(struct fwd_try *t, const struct rn_quic_conn *c);
 /* The same for m, whose worker knows the trait. */

@@ -137,4 +137,7 @@ static const struct finding {
   { "a_short_first_job_does_not_make_a_batch_cheap",
     "seed=8 directors=2 director_lcores=4 workers=2 0.calls=300 0.job_ms=50 0.jobs=2 1.calls=40 "
     "1.at_ms=1000 1.method=1 1.job_ms=2000 1.jobs=1 1.patience_ms=300000" },
+  { "one_refusal_of_the_mark_returns_all_waiting_calls",
+    "directors=2 processes=3 trouble=5 strikes_worker=1 0.calls=300 0.at_ms=1000 0.job_ms=20 "
+    "0.patience_ms=4000 0.patience=1 0.pause_ms=3000" },
 };
