@@ -67,8 +67,10 @@ class Place:
         return {f"{group}.{name}": value for group, names in self.node.counters()[0].items() for name, value in names.items()}
 
     def held(self):
-        """What the node holds now, beyond what it holds without clients."""
+        """What the node holds now, beyond what it holds without clients. A director keeps its idle
+        connections to workers on purpose, for longer than a case waits."""
         now = self.counters()
+        now["quic.conns"] -= now.get("pool.conns_idle", 0)
         names = (f"{group}.{name}" for group, names in HELD.items() for name in names)
         return {name: now[name] for name in names if now.get(name, 0) > self.idle.get(name, 0)}
 
