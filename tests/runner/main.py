@@ -75,6 +75,9 @@ def run_rounds(tests: Sequence[Job], set_up: Sequence[Job], lanes: int, rounds: 
         say(f"round {number} of {rounds}")
         results += (more := run_jobs([replace(job, needs=()) for job in tests], [], lanes))
         failed += any(r.failed for r in more)
+        for result in more:
+            if result.failed:
+                passes.note(result, commit, plan.LONG)
     say(f"{failed} of {rounds} rounds failed")
     return results
 
@@ -164,7 +167,8 @@ def run(request: Request) -> bool:
         whole = [job for job in plan.TESTS if job.suite in request.suites and job.suite != "long"]
         if "long" in request.suites:
             whole += (left := passes.left_to_run(plan.LONG) if request.rounds == 1 else plan.LONG)
-            say(f"{len(plan.LONG) - len(left)} of {len(plan.LONG)} jobs of the suite long have passed with this code, and do not run again")
+            if len(left) < len(plan.LONG):
+                say(f"{len(plan.LONG) - len(left)} of {len(plan.LONG)} jobs of the suite long have passed with this code, and do not run again")
             if not whole and not tests:
                 return True
         tests = whole + [job for job in tests if job.name not in {one.name for one in whole}]

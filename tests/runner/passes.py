@@ -10,8 +10,9 @@ from pathlib import Path
 from jobs import Job, Result
 
 RECORD = Path("tests/runner/passes.txt")
+FRESH = RECORD.with_suffix(".new")
 HEADER = "# The commit at which each job of the suite long last passed. tools/test long writes this file.\n"
-CODE = ("--", ".", f":!{RECORD}")  # committing the record must not make it stale
+CODE = ("--", ".", f":!{RECORD}", f":!{FRESH}")  # committing the record must not make it stale
 
 
 def git(*words: str) -> str | None:
@@ -33,12 +34,21 @@ def read() -> dict[str, str]:
 
 
 def note(result: Result, commit: str | None, planned: Sequence[Job]) -> None:
-    """Records a pass at `commit`, the clean_commit() from before the builds. A job that only skips has not passed.
-    Jobs that are no longer planned leave the record."""
-    if result.job not in planned or result.failed or not result.passed or commit is None or clean_commit() != commit:
+    """Records a pass at `commit`, the clean_commit() from before the builds. A job that only skips has not passed, and
+    a failure takes back a pass with the same code. Jobs that are no longer planned leave the record."""
+    name = result.job.name
+    if all(job.name != name for job in planned) or commit is None or clean_commit() is None or age(commit):
         return
-    passes = read() | {result.job.name: commit}
-    RECORD.write_text(HEADER + "".join(f"{passes[job.name]} {job.name}\n" for job in planned if job.name in passes), encoding="utf-8")
+    passes = read()
+    if result.failed and name in passes and not age(passes[name]):
+        del passes[name]
+    elif result.job in planned and result.passed and not result.failed:
+        passes[name] = commit
+    else:
+        return
+    # A run may be stopped at any moment, so the file is replaced in one step.
+    FRESH.write_text(HEADER + "".join(f"{passes[job.name]} {job.name}\n" for job in planned if job.name in passes), encoding="utf-8")
+    FRESH.replace(RECORD)
 
 
 def age(commit: str) -> float:

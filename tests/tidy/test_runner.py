@@ -214,9 +214,9 @@ class Passes(InDirectory):
         jobs = [job(name, f"printf {name} >>build/order; {script}", Pace.QUIET, "long") for name, script in scripts.items()]
         self.enterContext(mock.patch.multiple(plan, LONG=jobs, TESTS=jobs))
 
-    def status(self, word):
+    def status(self, *words):
         with mock.patch("signal.signal"):
-            return main.main([word])
+            return main.main(list(words))
 
     def test_only_a_pass_is_recorded(self):
         passes.RECORD.write_text("0123abc b\n0123abc gone\n")
@@ -232,6 +232,15 @@ class Passes(InDirectory):
         self.status("long")
         self.assertEqual(passes.read(), {"a": self.first})
         self.assertIn("not a clean clone", self.out.getvalue())
+
+    def test_the_record_may_be_committed_during_a_run(self):
+        self.plan(a="echo ok x", b="git add . && git -c user.name=a -c user.email=a@example.org commit -qm record && echo ok x", c="echo ok x")
+        self.assertEqual([self.status(word) for word in ("long", "--stale")], [0, 0])
+
+    def test_a_failure_takes_back_a_pass_with_the_same_code(self):
+        self.plan(a="[ $(wc -c <build/order) -lt 3 ] && echo ok x", b="echo ok x")
+        self.assertEqual(self.status("long", "--repeat", "2"), 1)
+        self.assertEqual(passes.read(), {"b": self.first})
 
     def test_the_stalest_run_first(self):
         second, third = self.commit("second"), self.commit("third")
