@@ -42,7 +42,7 @@ The full tables begin with {full("What falls short", "every comparison that rpcn
 def method(r: Results) -> str:
     return f"""## Method
 
-Everything was measured on a virtual machine with {r.machines()}. No figure comes from a real network card or from several machines. \
+Everything was measured on {r.machines()}. No figure comes from a real network card or from several machines. \
 The main run is of commit {r.run['commit']}, and {full("Runs", "the other runs")} have their own conditions. \
 Each node has one lcore. Links are veth pairs or loopback unless a section says otherwise, and gRPC, HAProxy, nginx and NATS use TLS.
 

@@ -42,7 +42,7 @@ BULK_TAIL = Row("Small calls through a director, beside calls of 1 MB: p99", "Wh
 PYTHON = Row("Python client and service, one call at a time: calls per CPU second", "Python", "threads, 1", "rps_per_cpu")
 GATEWAY_SMALL = Row("gRPC through the gateway, 32 B, 64 connections: calls per CPU second", "Gateway", "64 connections with 1, 32 B, h2load", "rps_per_core", True)
 GATEWAY_LARGE = Row("The same with 100 KB, 16 in flight on one connection", "Gateway", "16, 100 KB", "rps_per_core", True)
-ATTACHED = Row("An attached gRPC server at 80 % load: CPU time that a call takes on its way", "Existing gRPC servers", "0.8x the capacity", "cpu_us", peers=TUNED)
+ATTACHED = Row("An attached gRPC server at 80 % load: CPU time for a call, between client and server", "Existing gRPC servers", "0.8x the capacity", "cpu_us", peers=TUNED)
 HANDSHAKES = Row("Handshakes per CPU second", "Handshakes", "16", "rps_per_core", peers=CRATE)
 
 
@@ -111,7 +111,7 @@ class Results:
     def machines(self) -> str:
         """The simulated figures of these pages are the same on every machine."""
         runs = [self.run, *(run for command, run in table_page.further_runs().items() if not command.endswith("simulations"))]
-        return listed(list(dict.fromkeys(f"{run['cores']} cores of {run['cpu']}" for run in runs)))
+        return listed(list(dict.fromkeys(f"a virtual machine with {run['cores']} cores of {run['cpu']}" for run in runs)))
 
 
 def rate_cells(results: Results) -> list[str]:
@@ -155,6 +155,6 @@ def headline(run: Run) -> str:
     return f"""{markdown(TITLES, [*packet_tables.bypass_cells(packets, marked), *rows])}
 
 {packet_tables.over_the_limit(packets)}\
-These are [medians and ranges](docs/benchmarks.md#method) from a virtual machine with {results.machines()}. \
+These are [medians and ranges](docs/benchmarks.md#method) from {results.machines()}. \
 The CPU time of all processes that serve a call counts, and ratios depend on the machine. {AT_SATURATION}
 """
