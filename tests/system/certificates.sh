@@ -102,6 +102,8 @@ check 'it is in use' subject_is soon
 check 'the log has the warning' within 10 grep -q 'warning: tls.cert .*wrong order' "$log"
 ctl doctor --quick certificate >"$work/said" 2>&1
 check 'doctor has it as a note' says 'some clients may refuse it: the chain is in the wrong order'
+# The node keeps the old key for the handshake timeout, and refuses a reload meanwhile.
+check 'the renewal ends' within 20 ctl reload --dry-run
 # The node may take a changed file by itself first.
 names_renewal() { leaf next mid; serve next mid.crt; reload_says 'new certificates or trust anchors would be used' --dry-run; }
 check 'reload names a new certificate' within 10 names_renewal

@@ -20,7 +20,7 @@ mkdir -m 777 "$work/shared"
 # start DEVICE: starts a node on this device.
 start() {
   cat >"$work/node.yaml" <<TEXT
-node: {run_dir: $work/run}
+node: {run_dir: $work/run, drain_timeout: 1s} # a stop waits for a killed client's acknowledgement
 tls: {cert: $work/tls/node.crt, key: $work/tls/node.key}
 port: {driver: dpdk, device: "$1", mode: owned, addresses: [192.0.2.1/24]}
 TEXT
