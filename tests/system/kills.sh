@@ -159,10 +159,14 @@ kill -STOP "$(control)"
 # shellcheck disable=SC2317 # within calls it
 is_stopped() { ! grep -qv ') T ' /proc/"$1"/task/*/stat; }
 check "all threads of control are stopped" within 5 is_stopped "$(control)"
-begin=$(now_ms)
-(for i in {1..16}; do bench latency >"$work/refused-$i" 2>&1 & done && wait)
+# A client dials again until its timeout, and then names the last refusal.
+call_for() { in_peer "$build/tools/rpcnet-call" --ca "$work/tls/node.crt" --timeout "$1" 10.77.0.2:8080 echo x; }
+(
+  for i in {1..16}; do call_for "$(if_timed 4 15)" >"$work/refused-$i" 2>&1 & done
+  call_for 2.5 >"$work/early" 2>&1
+  wait
+)
 refusals=$(grep -l CONNECTION_REFUSED "$work"/refused-* | wc -l)
-took=$(($(now_ms) - begin))
 # More handshakes than signing_queue allows, and more requests than the ring to control holds: 256
 # slots, 128 requests every three seconds.
 bench handshake -c 160 -d 7 >/dev/null 2>&1
@@ -172,7 +176,7 @@ check "and signs again" handshake
 echo "# control stopped for 10 s:"
 stop_client
 same "each of 16 handshakes meanwhile is closed with CONNECTION_REFUSED" "$refusals" 16
-between "when its time is over (ms)" "$took" 3000 "$(if_timed 4000 600000)"
+same "but not before its time is over" "$(grep -c 'no connection' "$work/early") $(grep -c CONNECTION_REFUSED "$work/early")" '1 0'
 reaches "which is counted" 16 2000 total quic.sign_timeouts
 reaches "more handshakes than limits.signing_queue are refused and counted" 1 1000000 total quic.sign_limit
 reaches "so are those for which the ring to control has no room" 1 1000000 total lcore.ring_full
