@@ -32,9 +32,9 @@ CALLERS = 6  # at a time, for each route and each client of the cluster
 class Farm(Fleet):
     """This process is in a place beside the nodes."""
 
-    def __init__(self, world, routes, **options):
+    def __init__(self, world, routes, director=None, **options):
         super().__init__(world, routes, limits=None, **options)
-        self.add_director()
+        self.add_director(director=director or {})
         for i in range(3):
             self.add_worker(name=f"w{i}")
         self.start()
@@ -208,9 +208,9 @@ def a_service_stops_and_comes_back(world):
 @long_case
 def ten_thousand_calls_on_one_connection(world):
     """As many as quic.max_concurrent_streams grants. Their requests are too long to be kept without
-    a buffer."""
+    a buffer. One connection gets only 15/16 of the director's queue."""
     routes = [{"method": "sleep"}, {"method": "late", "idempotent": True}]
-    with Farm(world, routes, patient=False) as farm:
+    with Farm(world, routes, {"waiting": 11_000}, patient=False) as farm:
         service = farm.attach(farm.workers[0], "works", ["late"])
 
         async def all_pass(method, params, while_open):
