@@ -59,6 +59,8 @@ def wire_pod(place, layout, ip):
     router = str(network[1])
     nobody = "fe80::1" if six else "169.254.1.1"
     if layout == "bridge":
+        # Otherwise a bridge has the lowest MAC address of its ports, and loses it with that pod.
+        host.ip(f"link set br0 address {mac_for(router).hex(':')}")
         host.ip(add_address(f"{router}/{bits}", "br0").replace("add ", "replace "))
         place.ip("address flush dev eth0 scope global", add_address(f"{ip}/{bits}"), f"route add default via {router}")
         return

@@ -209,7 +209,10 @@ class Rollout:
         self.addresses = (f"fd89::{n}" if version == 6 else f"10.89.0.{n}" for n in itertools.count(10))
         self.service, self.client, self.ips = next(self.addresses), world.place(), {}
         sysctl(world.bridge, ipv4__ip_forward=1, ipv6__conf__all__forwarding=1)
-        wire_pod(self.client, "ptp" if layout == "bridge" else layout, next(self.addresses))  # a bridge would bypass the DNAT
+        if layout == "bridge":  # responses within the bridge's subnet would bypass the DNAT
+            wire_pod(self.client, "cilium", "fd90::10" if version == 6 else "10.90.0.10")
+        else:
+            wire_pod(self.client, layout, next(self.addresses))
         self.workers = [self.start(f"worker{i}") for i in range(3)]
         self.director = self.start_director("first")
         self.lead_to(self.director)
