@@ -78,7 +78,7 @@ async def early_data(look):
 @probe("tls.enforce_expiry", True, {"tls.ca": "{other}/brief-ca.crt"}, slow=True)
 async def enforce_expiry(look):
     brief = f"{look.scene.other}/brief"
-    look.scene.authority.issue(brief, "brief", 4)
+    look.scene.authority.issue(brief, "visitor", 4)  # with its issuer's name, it would count as self-signed
     risen = await look.rise("quic.conns_expired")
     await look.connect(shows=brief)
     return await look.soon(risen)

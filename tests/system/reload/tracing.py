@@ -30,9 +30,14 @@ async def gets(look, collector, text, fields=b""):
 
 
 @probe("tracing.endpoint", URL, {"tracing.sample_one_in": 1})
-@probe("tracing.sample_one_in", 1, {"tracing.endpoint": URL, "tracing.sample_one_in": "none"}, slow=True)
 async def spans_arrive(look):
     return await gets(look, collector_of(look), b"reverse")
+
+
+@probe("tracing.sample_one_in", 1, {"tracing.endpoint": URL, "tracing.sample_one_in": "none", "tracing.metadata": ["probe"]}, slow=True)
+async def sample_one_in(look):
+    """Spans of an earlier probe may still be on their way, so ours have a text of their own."""
+    return await gets(look, collector_of(look), b"one in one", metadata("probe", b"one in one"))
 
 
 @probe("tracing.ca", "{certs}/node.crt", {**ALL, "tracing.endpoint": SECURE_URL}, slow=True)
