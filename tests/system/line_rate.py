@@ -126,7 +126,7 @@ def a_file_brings_a_vlan_and_one_queue_is_named(world):
     node.configure(port={**port, "addresses": ["192.0.2.1/24"]})
     node.start()
     path = config(world, port={**port, "role": "frontend", "addresses": ["192.0.2.9/24"]})
-    wire = report(start(node.place, f"load 192.0.2.1:8080 {BRIEF} -c 8 --config {path}"))["wire"]
+    wire = report(start(node.place, f"load 192.0.2.1:8080 {BRIEF} -c 24 --config {path}"))["wire"]  # fewer would be the first remedy
     check("tx-steering=hash" in str(wire["uneven"]), wire)
 
 

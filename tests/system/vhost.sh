@@ -40,7 +40,7 @@ start() {
   local role=$1
   shift
   cat >"$work/node.yaml" <<TEXT
-node: {run_dir: $work/run}
+node: {run_dir: $work/run, drain_timeout: 1s} # a stop waits for a killed client's acknowledgement
 tls: {cert: $work/tls/node.crt, key: $work/tls/node.key}
 port: {driver: vhost_user, socket: $work/shared/a.sock, role: $role, mode: owned, addresses: [192.0.2.1/24]${1:+, $*}}
 lcores: {count: ${lcores:-1}}
