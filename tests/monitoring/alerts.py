@@ -207,6 +207,12 @@ def service_gets_five_times_its_capacity(s: Scene) -> Iterator[None]:
         yield
 
 
+@fault("HandlersHang", "single", "ticket", also=["CallsFail", "CallsSlow"])
+def handler_outlives_its_caller(s: Scene) -> Iterator[None]:
+    with one_place(s.single, "hang", 3600), running(f"{BUILD}/tools/rpcnet-call", "--timeout", 1, s.single.addr, "hang", "x"):
+        yield
+
+
 @fault("SpansLost", "director", "ticket")
 def collector_refuses(s):
     with configured(s.director, tracing={"endpoint": f"http://{s.single.http}", "sample_one_in": 1}):
