@@ -15,6 +15,7 @@ obstacle() {
   *_races) echo 'ThreadSanitizer runs it on x86-64' ;;
   client_*) echo 'it has timeouts of 100 ms on the real clock; see client.sh' ;;
   app_examples | bench_run | sim_rpc_replay | tools_compatible | tools_gen | tools_rpcnetctl) echo 'it starts other programs' ;;
+  codec_escaped) echo 'it compares a table with the Rust of this machine, and runs no code of ours' ;;
   released_abi) echo 'the recorded releases are for x86-64' ;;
   esac
 }

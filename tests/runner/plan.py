@@ -14,6 +14,7 @@ from request import Wish
 LIMIT_S = float(os.environ.get("RPCNET_TEST_TIMEOUT", 1800))
 LONG_LIMIT_S = float(os.environ.get("RPCNET_TEST_TIMEOUT", 7200))
 IMAGE = "rpcnet"
+OPTIMISED = "build/optimised-dist"  # the packages as they are shipped, with profile-guided optimisation
 # These judge what is shipped, so they have the release build also when they run alone.
 SHIPPED = ("tests/package/", "tests/kubernetes/", "tests/system/guard.sh", "tests/system/hardened.py", "tests/system/apps.sh")
 TOPOLOGIES = "the containers of docker/*.yml, which have fixed names"
@@ -41,6 +42,7 @@ SET_UP = [
     set_up("sanitized programs", Pace.COMPUTES, "rn_build debug programs tools/rpcnet-gen/rpcnet-gen", "ngtcp2"),
     set_up("all of build/debug", Pace.COMPUTES, "rn_build debug meson-test-prereq", "sanitized programs"),
     set_up("all of build/clang", Pace.COMPUTES, "rn_build clang", "ngtcp2"),
+    set_up("optimised packages", Pace.COMPUTES, f"! docker info >/dev/null 2>&1 || RPCNET_BUILD= tools/package {OPTIMISED}", "ngtcp2"),
 ]
 
 
@@ -225,7 +227,6 @@ LONG_PROGRAMS = [
     *(f"tests/arm64/{name}.sh" for name in ("units", "client", "node")),
     "tests/package/units.sh package",
     "tests/package/dev.sh",
-    "tests/package/install.sh",
     "tests/package/upgrade.sh",
     "tests/package/python.sh",
     "tests/package/bundle.py",
@@ -323,6 +324,7 @@ LONG = [
     meson("long", "long", "clang", Pace.QUIET, 0),
     meson("long", "long", "debug", Pace.QUIET, 0, "sim_long_links sim_outages"),
     program("long", "tests/system/documented.py interop", 0, "crate", "image", pace=Pace.QUIET),
+    program("long", f"tests/package/install.sh {OPTIMISED}", 0, "optimised packages", pace=Pace.QUIET, limit_s=LONG_LIMIT_S),
     *(program("long", f"tests/system/{name}.py --sanitized", 0, "sanitized programs", "build/clang", build="debug", pace=Pace.QUIET)
       for name in ("gateway", "gateway_calls", "gateway_limits")),
     *(replace(program("long", line, 0, "benchmarks", "build/clang", "imitated card", "crate", pace=Pace.QUIET, limit_s=LONG_LIMIT_S), name=f"{line}, alone")
