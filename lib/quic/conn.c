@@ -356,7 +356,6 @@ static void become_ready(struct rn_quic_conn *c) {
   if (c->tls.early == RN_TLS_EARLY_REFUSED)
     early_take_back(c);
   c->ready_pending = false;
-  c->ready_ns = clock_ns(q);
   admit_finished(c);
   left_half_open(c);
   conn_set_state(c, EV_READY);
@@ -378,7 +377,7 @@ static void await_ticket(struct rn_quic_conn *c) {
   const uint64_t now_ns = clock_ns(c->q);
   if (c->ticket_by_ns == 0)
     c->ticket_by_ns = now_ns + TICKET_WAIT_NS;
-  if (!rn_tls_keep_ticket(&c->tls, now_ns - c->ready_ns) && now_ns < c->ticket_by_ns)
+  if (!rn_tls_keep_ticket(&c->tls, now_ns - c->born_ns) && now_ns < c->ticket_by_ns)
     return;
   c->ticket_by_ns = 0;
   rn_tls_conn_release(&c->tls);

@@ -203,7 +203,6 @@ struct rn_quic_conn {
   uint16_t fast_wait; /* handover.c: visits before it tries to enter again */
 
   struct rn_list early_pieces; /* early.c: bytes that wait for the end of the handshake */
-  uint64_t ready_ns;           /* when the handshake was completed */
   uint64_t ticket_by_ns;       /* client: when to stop waiting for a ticket; 0: it does not wait */
   uint64_t mixed_until_ns;     /* order.h: until then, large messages keep queues short */
 

@@ -15,6 +15,7 @@
 
 static struct rn_rng rng;
 static bool fixed;
+static int64_t ahead_s;
 
 static int bytes(unsigned char *out, int n) {
   for (int i = 0; i < n; i++)
@@ -32,6 +33,8 @@ void fixed_seed(uint64_t seed) {
   fixed = true;
 }
 
+void fixed_jump(int64_t seconds) { ahead_s += seconds; }
+
 static struct timespec real_time(void) {
   struct timespec ts;
   clock_gettime(CLOCK_REALTIME, &ts);
@@ -39,7 +42,7 @@ static struct timespec real_time(void) {
 }
 
 time_t time(time_t *out) {
-  time_t t = fixed ? FIXED_TIME_S : real_time().tv_sec;
+  time_t t = (fixed ? FIXED_TIME_S : real_time().tv_sec) + ahead_s;
   if (out != NULL)
     *out = t;
   return t;
@@ -48,6 +51,6 @@ time_t time(time_t *out) {
 int gettimeofday(struct timeval *restrict tv, void *restrict zone) {
   (void)zone;
   struct timespec ts = fixed ? (struct timespec){ .tv_sec = FIXED_TIME_S } : real_time();
-  *tv = (struct timeval){ .tv_sec = ts.tv_sec, .tv_usec = ts.tv_nsec / 1000 };
+  *tv = (struct timeval){ .tv_sec = ts.tv_sec + ahead_s, .tv_usec = ts.tv_nsec / 1000 };
   return 0;
 }

@@ -9,3 +9,5 @@
 
 /* From now on OpenSSL's random bytes follow from seed. May be called again. */
 void fixed_seed(uint64_t seed);
+/* Moves the time of time() and gettimeofday() ahead, with or without fixed_seed. */
+void fixed_jump(int64_t seconds);

@@ -73,8 +73,7 @@ void rn_kept_tickets_clear(struct rn_kept_tickets *all) {
 }
 
 /* OpenSSL would leave such a ticket out of its ClientHello, and still announce early data. */
-static void drop_expired(struct rn_kept_tickets *all) {
-  const int64_t now_s = all->count > 0 ? rn_ticket_unix_s(NULL) : 0;
+static void drop_expired(struct rn_kept_tickets *all, int64_t now_s) {
   for (struct rn_list *n = all->list.next, *next; n != &all->list; n = next) {
     struct rn_kept_ticket *k = RN_LIST_ENTRY(n, struct rn_kept_ticket, node);
     next = n->next;
@@ -132,7 +131,8 @@ void rn_tls_resume(struct rn_tls_conn *tc, const struct rn_addr *server, const c
   if (next == NULL)
     return;
   memcpy(next->trust, tc->tls->now.trust, sizeof(next->trust));
-  drop_expired(all);
+  next->dialled_s = rn_ticket_unix_s(NULL);
+  drop_expired(all, next->dialled_s);
   struct rn_kept_ticket *unused = own_ticket(all, next, false);
   const struct rn_kept_ticket *k = unused != NULL ? unused : own_ticket(all, next, true);
   /* Patterns tell servers apart, so each server has to show its own certificate once. */
@@ -191,7 +191,7 @@ void rn_resume_install(SSL_CTX *client) {
   SSL_CTX_sess_set_new_cb(client, ticket_came);
 }
 
-bool rn_tls_keep_ticket(struct rn_tls_conn *tc, uint64_t since_ns) {
+bool rn_tls_keep_ticket(struct rn_tls_conn *tc, uint64_t took_ns) {
   struct rn_kept_tickets *all = &tc->tls->kept;
   struct rn_kept_ticket *next = tc->next_ticket;
   if (next == NULL || next->session == NULL)
@@ -201,9 +201,11 @@ bool rn_tls_keep_ticket(struct rn_tls_conn *tc, uint64_t since_ns) {
     rn_kept_ticket_free(next); /* other certificates came into use during the handshake */
     return true;
   }
-  /* The ticket may have waited in a socket for long. The server checks the age that we tell. */
-  SSL_SESSION_set_time_ex(next->session, SSL_SESSION_get_time_ex(next->session) -
-                                             (time_t)(since_ns / UINT64_C(1000000000)));
+  /* OpenSSL dates a ticket by when it is read, but it may have waited in a socket for long. The
+   * server checks the age that we tell, and forgives too little more readily than too much. */
+  const int64_t came_s = next->dialled_s + (int64_t)(took_ns / UINT64_C(1000000000)) + 1;
+  if (came_s < SSL_SESSION_get_time_ex(next->session))
+    SSL_SESSION_set_time_ex(next->session, came_s);
   rn_ticket_set_end(tc, next->session);
   const long offered_s = (long)SSL_SESSION_get_ticket_lifetime_hint(next->session);
   if (offered_s < SSL_SESSION_get_timeout(next->session))

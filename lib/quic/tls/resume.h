@@ -15,6 +15,7 @@
 struct rn_kept_ticket {
   struct rn_list node;
   SSL_SESSION *session; /* NULL: the ticket has not come yet */
+  int64_t dialled_s;    /* Unix time; only until the ticket is in the list */
   struct rn_addr server;
   uint8_t trust[RN_TLS_TRUST_BYTES]; /* rn_tls_set.trust when the connection began */
   struct {

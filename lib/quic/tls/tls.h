@@ -223,8 +223,8 @@ void rn_tls_conn_confirmed(struct rn_tls_conn *tc);
  * after this call can rn_tls_keep_ticket keep a new one. server_name: as in rn_tls_conn_init. */
 void rn_tls_resume(struct rn_tls_conn *tc, const struct rn_addr *server, const char *server_name);
 /* Client role: keeps the server's ticket for later connections. False: none has come yet.
- * since_ns: time since the handshake was completed. */
-bool rn_tls_keep_ticket(struct rn_tls_conn *tc, uint64_t since_ns);
+ * took_ns: from rn_tls_resume until the last datagram arrived, which may be long before it was read. */
+bool rn_tls_keep_ticket(struct rn_tls_conn *tc, uint64_t took_ns);
 
 /* Client role, after rn_tls_resume and before the first packet: says that early data will be sent.
  * False: there is no ticket that allows it. */

@@ -1,6 +1,7 @@
 /* Calls in the first flight (0-RTT): which run at once, which wait, and that none runs twice. */
 #include "resume_world.h"
 
+#include "harness/fixed.h"
 #include "quic/quic_priv.h"
 #include "quic/tls/tls_pvt.h"
 #include "util/refuse.h"
@@ -268,6 +269,42 @@ static void an_old_ticket_or_flight_is_refused(void **state) {
   expect_refusal(&stats(HOME)->early_refused_stale);
 }
 
+static void expect_an_early_call_next_time(void) {
+  struct answer a = { 0 };
+  hang_up();
+  dial_early(HOME);
+  call("marked", "a", &a);
+  run_ms(100);
+  assert_int_equal(stats(HOME)->early_refused_stale, 0);
+  assert_int_equal(round_trips(&a), 1);
+}
+
+/* After a pause, a blocking client reads each datagram with the time of its arrival. So only the
+ * wall clock shows the pause. */
+static void a_ticket_ages_while_it_waits_in_the_socket(void **state) {
+  (void)state;
+  dial(HOME);
+  run_ms(RTT_NS * 3 / 2 / MS + 5);
+  assert_int_equal(stats(HOME)->conns_ready, 1);
+  assert_int_equal(w.tls[SERVERS]->kept.count, 0);
+  fixed_jump(60);
+  run_ms(100);
+  expect_an_early_call_next_time();
+}
+
+static void a_ticket_does_not_age_while_its_handshake_is_delayed(void **state) {
+  (void)state;
+  dial(HOME);
+  run_ms(RTT_NS / 2 / MS + 5);
+  w.client.host->link.holes[0] = (struct net_hole){ net_now(w.net), net_now(w.net) + 5000 * MS };
+  run_ms(5000);
+  assert_int_equal(stats(HOME)->conns_ready, 0);
+  fixed_jump(5);
+  run_ms(4000);
+  assert_int_equal(stats(HOME)->conns_ready, 1);
+  expect_an_early_call_next_time();
+}
+
 static void a_ticket_that_is_used_again_still_resumes(void **state) {
   (void)state;
   visit(HOME);
@@ -482,6 +519,8 @@ int main(int argc, char **argv) {
     CASE(an_address_has_to_be_proven),
     CASE(lower_limits_refuse_it),
     CASE(an_old_ticket_or_flight_is_refused),
+    CASE(a_ticket_ages_while_it_waits_in_the_socket),
+    CASE(a_ticket_does_not_age_while_its_handshake_is_delayed),
     CASE(a_ticket_that_is_used_again_still_resumes),
     OWN_START(a_hello_retry_request_refuses_it),
     CASE(a_replayed_flight_never_runs),
