@@ -269,6 +269,8 @@ static void read_sessions(struct rpcnet_client *cl) {
 
 /* The answer to an early call comes a round trip before the next ticket. */
 static void write_sessions(struct rpcnet_client *cl) {
+  if (rn_quic_awaits_tickets(rn_client_quic(cl->io)))
+    (void)rn_client_catch_up(cl->io); /* a ticket that has waited gets the time of its arrival */
   const uint64_t until_ns = rn_client_now() + TICKET_WAIT_NS;
   while (rn_quic_awaits_tickets(rn_client_quic(cl->io)) && rn_client_now() < until_ns)
     (void)rn_client_step(cl->io, TICKET_WAIT_NS / 100);

@@ -3,6 +3,8 @@
 
 #include <sys/stat.h>
 
+#include "harness/fixed.h"
+
 static char order[16], sessions[64];
 
 static void note_run(const uint8_t *params, size_t len) {
@@ -62,6 +64,22 @@ static void only_marked_calls_go_early_in_each_run(void **state) {
   run_again(f);
   assert_int_equal(server_early(f->server), 3);
   assert_int_equal(server_signatures(f->server), 1);
+}
+
+/* The next ticket comes after the answer, and waits in the socket until the client is closed. The
+ * second pause outlasts the connection. */
+static void a_pause_before_the_close_spoils_no_ticket(void **state) {
+  struct fix *f = *state;
+  call_once(f, "count");
+  for (uint32_t i = 1; i <= 2; i++) {
+    rest_ms(100);
+    jump_ms(i * INT64_C(20000));
+    fixed_jump(i * INT64_C(20));
+    run_again(f);
+    call_once(f, "count");
+    server_catch_up(f->server);
+    assert_int_equal(server_early(f->server), 1 + i);
+  }
 }
 
 static void on_done(void *user, const struct rpcnet_answer *a) {
@@ -130,6 +148,7 @@ static void the_file_of_sessions_is_private_and_replaces_nothing_else(void **sta
 int main(void) {
   const struct CMUnitTest tests[] = {
     EARLY_CASE(only_marked_calls_go_early_in_each_run),
+    EARLY_CASE(a_pause_before_the_close_spoils_no_ticket),
     EARLY_CASE(refused_calls_are_repeated_in_their_order),
     EARLY_CASE(an_early_call_waits_for_a_server_that_restarts),
     EARLY_CASE(an_early_call_without_an_answer_may_have_run),
