@@ -202,8 +202,8 @@ struct rpcnet_client_options {
   /* 1: a thread of the library drives the client. It calls your functions. */
   uint32_t thread;
 
-  /* The maximum number of calls at a time, 1 to 65,536. Further calls are answered with
-   * RPCNET_ANSWER_LIMIT at once. Default: 4,096 */
+  /* The maximum number of calls at a time, 1 to 65,536. A further call is answered with
+   * RPCNET_ANSWER_LIMIT at once, or displaces a call of a method that has far more. Default: 4,096 */
   uint32_t calls;
 
   /* Longest parameters, result or item, 1,024 to 1,000,000,000 bytes. Default: 67,108,864 */

@@ -115,7 +115,7 @@ class Handler(Served):
         self._decode: Callable[[bytes], Any] | None = typed.decode_request if typed is not None else None
         self._encode: Callable[[Any], Any] = typed.encode_response if typed is not None else _raw_item if gives_stream else _raw
         if idempotent and self.streaming:
-            raise ValueError(f"{name}: a method with a stream is never run again, so it cannot be idempotent")
+            raise ValueError(f"{name}: a stream cannot be idempotent here: only a client or a route can mark it")
         if is_generator(function) and not gives_stream:
             raise TypeError(f"{name}: this method returns one response, so its handler cannot be a generator")
 

@@ -127,7 +127,7 @@ fn method<'a>(
     };
     let idempotent = attributes::has(&f.attrs, "idempotent");
     if idempotent && (takes_stream || item.is_some()) {
-        return refuse(&sig.ident, "a method with a stream is never run again, so it cannot be idempotent");
+        return refuse(&sig.ident, "a stream cannot be idempotent here: only a client or a route can mark it");
     }
     Ok(Method {
         rust_name: sig.ident.to_string(), // with "r#", as the crate's generator sends it
