@@ -203,7 +203,7 @@ struct rpcnet_client_options {
   uint32_t thread;
 
   /* The maximum number of calls at a time, 1 to 65,536. A further call is answered with
-   * RPCNET_ANSWER_LIMIT at once, or displaces a call of a method that has far more. Default: 4,096 */
+   * RPCNET_ANSWER_LIMIT at once, or displaces a call of a method with far more. Default: 4,096 */
   uint32_t calls;
 
   /* Longest parameters, result or item, 1,024 to 1,000,000,000 bytes. Default: 67,108,864 */

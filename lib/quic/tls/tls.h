@@ -223,7 +223,7 @@ void rn_tls_conn_confirmed(struct rn_tls_conn *tc);
  * after this call can rn_tls_keep_ticket keep a new one. server_name: as in rn_tls_conn_init. */
 void rn_tls_resume(struct rn_tls_conn *tc, const struct rn_addr *server, const char *server_name);
 /* Client role: keeps the server's ticket for later connections. False: none has come yet.
- * took_ns: from rn_tls_resume until the last datagram arrived, which may be long before it was read. */
+ * took_ns: from rn_tls_resume until the last datagram arrived; it may have been read later. */
 bool rn_tls_keep_ticket(struct rn_tls_conn *tc, uint64_t took_ns);
 
 /* Client role, after rn_tls_resume and before the first packet: says that early data will be sent.
