@@ -588,9 +588,15 @@ void rn_dialler_fini(struct rn_dialler *d) {
   }
 }
 
+/* What the server sent meanwhile has restarted our idle timer, but not the server's. */
+static bool was_neglected(const struct rn_dialler *d) {
+  return d->conn != NULL && d->env->neglected_ns >= d->idle_ns &&
+         rn_quic_conn_heard_ns(d->conn) <= d->env->neglected_at_ns;
+}
+
 /* Early calls would be lost with their handshake, so that is left when it is complete. */
 void rn_dialler_refresh(struct rn_dialler *d) {
-  if (d->era == d->env->era)
+  if (d->era == d->env->era && !was_neglected(d))
     return;
   d->deserted = NULL;
   if (d->conn == NULL && d->state != RN_DIALLER_IDLE && rn_dialler_get_early(d) == NULL)

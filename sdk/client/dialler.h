@@ -56,6 +56,9 @@ struct rn_dial_env {
   struct rn_client *client;
   struct rn_udp *udp; /* the owner calls rn_udp_give for each connection that ends */
   uint64_t idle_ns;   /* the idle timeout of the newest connection; 0: there was none */
+  /* The last time that no thread ran the client for most of the idle timeout: its end and
+   * length. */
+  uint64_t neglected_at_ns, neglected_ns;
   struct rn_diverter diverter;
   const struct rn_dialler *server; /* that of the named servers */
   struct rn_credentials *credentials;
@@ -184,8 +187,9 @@ void rn_dialler_desert(struct rn_dialler *d);
 /* Leaves the connection; without room for that, closes it. blames: if it is young, a pause
  * follows. */
 void rn_dialler_drop(struct rn_dialler *d, bool blames);
-/* Leaves a connection of an earlier era, if there is room for that. Also ends such an era's
- * handshakes or pause. rn_dialler_get does this too. */
+/* Leaves a connection of an earlier era, or one that was neglected for its whole idle timeout, if
+ * there is room for that. Also ends such an era's handshakes or pause. rn_dialler_get does this
+ * too. */
 void rn_dialler_refresh(struct rn_dialler *d);
 /* Without a connection: begins a round now. Handshakes of earlier rounds go on. */
 void rn_dialler_redial(struct rn_dialler *d);

@@ -131,9 +131,6 @@ struct rpcnet_client {
   uint64_t busy_ns;         /* when there last was something to do */
   uint64_t left_ns;         /* when a thread last gave back the turn */
   uint64_t read_ns;         /* when the sockets were last read */
-  /* The last time that no thread ran the client for most of the idle timeout: its end and
-   * length. */
-  uint64_t neglected_at_ns, neglected_ns;
   uint32_t streams_unsent;  /* streams that wait for a connection, or for their turn on it */
   uint64_t stream_begun_ns; /* when the newest of them began */
   int timer;                /* timerfd of the event loop */

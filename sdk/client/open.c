@@ -158,12 +158,12 @@ static bool on_silent(void *cl, const struct rn_quic_conn *c, bool may_fail) {
 }
 
 bool rn_library_neglect(const struct rpcnet_client *cl, uint64_t sent_ns, char *out) {
-  if (cl->neglected_at_ns <= sent_ns + cl->neglected_ns / 2)
+  if (cl->dial.neglected_at_ns <= sent_ns + cl->dial.neglected_ns / 2)
     return false;
   snprintf(out, RN_CLIENT_NEGLECT_BYTES,
            "the program did not run the client for %.1f s, and an idle connection ends after %.1f "
            "s. Run the client or its event loop meanwhile, or set the option thread",
-           (double)cl->neglected_ns / 1e9, (double)cl->dial.idle_ns / 1e9);
+           (double)cl->dial.neglected_ns / 1e9, (double)cl->dial.idle_ns / 1e9);
   return true;
 }
 

@@ -179,8 +179,8 @@ static bool look(struct rpcnet_client *cl) {
 static bool catch_up(struct rpcnet_client *cl, uint64_t now_ns) {
   const uint64_t away_ns = now_ns - cl->read_ns;
   if (away_ns > cl->dial.idle_ns / 3 * 2 && rn_quic_stats(rn_client_quic(cl->io))->conns > 0) {
-    cl->neglected_at_ns = now_ns;
-    cl->neglected_ns = away_ns;
+    cl->dial.neglected_at_ns = now_ns;
+    cl->dial.neglected_ns = away_ns;
   }
   rn_failover_paused(&cl->directors.machine, away_ns, now_ns);
   cl->read_ns = now_ns;

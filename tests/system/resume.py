@@ -228,7 +228,7 @@ def a_client_that_was_idle_calls_early(world):
     with Relay((node.place.ip4, PORT), 0.020) as relay:
         times = redial(world, relay.addr, 3, "echo", "early", 32)
     note(f"calls 32 s apart took {times} ms")
-    check(counters(node)["early_streams"] == 2 and min(times[1:]) < 40, "see above")
+    check(counters(node)["early_streams"] == 2 and max(times[1:]) < 40, "see above")
 
 
 @case

@@ -223,6 +223,31 @@ static void the_servers_idle_timeout_counts(void **state) {
   assert_int_equal(server_signatures(f->server), 4);
 }
 
+/* What arrives during the pause restarts the client's idle timer, but not the server's. A server
+ * without stateless resets then ignores each PING. The kernel stamps datagrams with the real time,
+ * so a part of the pause has to be real. */
+static void no_call_waits_for_a_connection_that_a_pause_has_ended(void **state) {
+  struct fix *f = *state;
+  const uint64_t sleep_ms = 100;
+  struct outcome slept = { 0 };
+  replace_server(f, server_kill, 5000);
+  connect_client(f);
+  jump_ms(10);
+  rpcnet_client_start(f->cl, "sleep", &sleep_ms, 8, 0, on_answer, &slept);
+  AWAIT((rpcnet_client_process(f->cl), server_calls(f->server) == 1));
+  usleep(400000);
+  rest_ms(sleep_ms + 20);
+  replace_server(f, server_kill, 5000);
+  jump_ms(4900);
+  const uint64_t begin_ms = now_ms();
+  count(f);
+  assert_in_range(now_ms() - begin_ms, 0, 100);
+  expect_outcome(&slept, RPCNET_ANSWER_OK, "");
+  jump_ms(4000); /* a shorter pause keeps the connection */
+  count(f);
+  assert_int_equal(server_signatures(f->server), 1);
+}
+
 static void a_slow_reader_keeps_the_connection(void **state) {
   struct fix *f = *state;
   connect_client(f);
@@ -366,6 +391,7 @@ int main(void) {
     CASE(a_server_that_pauses_fails_no_call),
     CASE(a_long_idle_timeout_bridges_a_long_outage),
     CASE(the_servers_idle_timeout_counts),
+    CASE(no_call_waits_for_a_connection_that_a_pause_has_ended),
     CASE(a_slow_reader_keeps_the_connection),
     CASE(a_stream_that_was_left_alone_names_the_program),
     CASE(a_program_that_seldom_runs_the_client_gets_its_answer),
