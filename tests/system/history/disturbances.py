@@ -76,7 +76,7 @@ def drain(cluster: Cluster, _: float, node: Node) -> None:
 @kind(NODES, planned=True)
 def reload(_: Cluster, hold_s: float, node: Node) -> None:
     """There and back again. A director's routes change, so it stands in for the other no more."""
-    director = node.sections["director"]
+    director = node.sections.get("director")
     if node.name in DIRECTORS:
         node.configure(director={"routes": [{"method": "Other.*"}, *({**route, "strategy": "round_robin"} for route in director["routes"])]})
     node.configure(apps={"waiting": 1000, "open_calls": 1000})
