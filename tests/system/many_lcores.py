@@ -168,6 +168,7 @@ def many_threads_get_their_descriptors_or_are_told(world):
 
 @long_case
 def direct_callers_do_not_starve_a_director(world):
+    """The director has the share of one direct connection, however many of its lcores have calls."""
     with Fleet(world) as fleet:
         director = fleet.add_director(lcores={"count": 16})
         worker = fleet.add_worker(*SERVICE, "4", "4")
@@ -180,7 +181,7 @@ def direct_callers_do_not_starve_a_director(world):
 
         with ThreadPoolExecutor() as pool:
             forwarded, direct = pool.map(calls_at, (director, worker))
-        check(2 * forwarded > direct, f"{forwarded} forwarded calls beside {direct} direct ones")
+        check(direct / 16 / 2 < forwarded < direct / 16 * 2, f"{forwarded} forwarded calls beside {direct} direct ones")
         return f"{forwarded} forwarded calls beside {direct} direct ones"
 
 
