@@ -11,9 +11,9 @@ block() { awk -v word="$1" '/^## / { here = $2 == word } /^```sh/ { on = here; n
 machine_at() { for name in "${!host_of[@]}"; do [ "$1" != "root@$net.${host_of[$name]}" ] || echo "$name"; done; }
 at_home() { on laptop "set -e; cd /root; $1"; }
 
-# These stand in for OpenSSH, and run on this machine.
+# These stand in for OpenSSH, and run on this machine. Hardened systems give root a strict umask.
 # shellcheck disable=SC2317 # the page's commands call them
-ssh() { on "$(machine_at "$1")" "cd /root; ${*:2}"; }
+ssh() { on "$(machine_at "$1")" "umask 077; cd /root; ${*:2}"; }
 # shellcheck disable=SC2317
 scp() {
   local to=${*: -1} path machine

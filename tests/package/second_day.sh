@@ -8,7 +8,7 @@ if [ $# != 0 ]; then
 usage: tests/package/second_day.sh
 
 Sets a cluster up with the archive and the manual of the last release. Under load, it then upgrades the cluster,
-restricts a client, removes a worker and reboots it, and deploys a broken version.
+restricts a client, removes a worker and reboots it, deploys a broken version, and rolls back.
 The first run builds the old archive from the history, into build/released-archive.
 RPCNET_BUILD: a build with the target `installed`, which is used as it is (default: build/release is made).
 
@@ -33,7 +33,7 @@ make_old_archive() {
 }
 
 # The commands of these sections: rm, for, test, break, scp, ssh and release/bin/rpcnet-cluster. The last one runs on the laptop.
-follow() { (cd "$home" && set -e && eval "$(block "$1" | sed -E "s|^(release/bin/.*)|at_home '\1'|; ${2:-}")"); }
+follow() { (cd "$home" && set -e && eval "$(block "$1" | sed -E "s|^(release/bin/[^&]*)|at_home '\1'|; ${2:-}")"); }
 install_all() { for name in "$@"; do install_again "$name" || return; done; }
 version_on() { on "$1" 'rpcnetctl status --json' | grep -o '"version": *"[^"]*"' | head -n 1 | cut -d '"' -f 4; }
 service_pid() { on "$1" 'systemctl show --value -p MainPID rpcnet-service@greet'; }
@@ -101,6 +101,14 @@ sed '1i import pathlib, time; time.sleep(4); pathlib.Path.home().joinpath("loade
 check 'a slow version is deployed' follow Deploy 's/[|][|] break/|| exit/'
 check 'it serves when the restart returns' on worker-2 'test -e /var/lib/rpcnet-service/greet/loaded && rpcnetctl apps | grep "attached.* greet"'
 for name in worker-1 worker-2; do serves_again "$name" "$name gets calls"; done
+
+must 'the directory is prepared for a rollback' at_home "$(grep -o 'Run `[^`]*' <(sed -n '/^To roll back/,$p' "$page") | head -n 1 | cut -c 6-)"
+sed -i '/^  access_by_caller:/d; /^  access: /s/clients: \(.*\) }/clients: ["dns:laptop", "dns:gateway.rpcnet"], callers: \1 }/' "$home/my-cluster/hub/etc/rpcnet/node.yaml"
+rm "$home"/rpcnet-*.tar.gz && cp "$old"/rpcnet-*.tar.gz "$home"
+must 'the cluster is rolled back' follow Upgrade 's/[|][|] break/|| exit/'
+same 'each node has the old version' "$(for name in hub worker-1 worker-2; do version_on "$name"; done | xargs)" "$old_version $old_version $old_version"
+same 'the rule still decides at the director' "$(outcomes laptop) $(outcomes intern)" 'Hello,Hello,Hello Permission denied,Permission denied,Hello'
+for name in worker-1 worker-2; do serves_again "$name" "$name gets calls after the rollback"; done
 
 end_load
 [ "$failures" = 0 ]

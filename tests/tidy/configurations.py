@@ -36,7 +36,7 @@ def all_configurations(tree):
 def complete(given, work):
     """Returns `given`, completed with all keys that a node needs. Replaces files and users that
     this machine does not have."""
-    port, tls = given.setdefault("port", {}), given.setdefault("tls", {})
+    port, tls = given.setdefault("port", {}), given.setdefault("tls", {"ca": ""} if "access" in given.get("rpc", {}) else {})
     if port.get("driver", "af_packet") == "af_packet":
         port.setdefault("interface", "eth0")
     tls.update(cert=f"{work}/node.crt", key=f"{work}/node.key")
