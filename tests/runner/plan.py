@@ -321,7 +321,9 @@ LONG_PROGRAMS = [
 ]
 LONG = [
     replace(meson("long", "sim", "clang", Pace.QUIET, 0), name="all seeds of sim in build/clang"),
-    meson("long", "long", "clang", Pace.QUIET, 0),
+    meson("long", "long", "clang", Pace.QUIET, 0, "--no-suite apart"),
+    *(replace(meson("long", "apart", "clang", Pace.QUIET, 0, name), name=f"{name} in build/clang")
+      for name in ("sim_harmless_all", "sim_harmless_lcores", "sim_bad_day_all", "sim_bad_day_lcores")),
     meson("long", "long", "debug", Pace.QUIET, 0, "sim_long_links sim_outages"),
     program("long", "tests/system/documented.py interop", 0, "crate", "image", pace=Pace.QUIET),
     program("long", f"tests/package/install.sh {OPTIMISED}", 0, "optimised packages", pace=Pace.QUIET, limit_s=LONG_LIMIT_S),

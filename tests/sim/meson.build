@@ -120,7 +120,8 @@ foreach text : import('fs').read('harmless/scenarios.c').split('\nSCENARIO(')
   endif
 endforeach
 test('sim_harmless_both_drain', sim_harmless, args: ['--seed', '213'], suite: ['sim', 'whole'], timeout: 300)
-test('sim_harmless_all', sim_harmless, suite: 'long', timeout: 3600)
+# A test of the suite `apart` computes for so long that it is a job of its own in tests/runner/plan.py.
+test('sim_harmless_all', sim_harmless, suite: ['long', 'apart'], timeout: 3600)
 # A bad day, on the same machines.
 bad_day_lib = static_library('rn_bad_day', 'bad_day/day.c', 'bad_day/judge.c', 'bad_day/oracle.c', 'harmless/plan_text.c', include_directories: inc,
   dependencies: [util_dep, dep_m], pic: true)
@@ -133,9 +134,9 @@ test('sim_bad_day', sim_bad_day, args: ['--seeds', get_option('b_sanitize').cont
 test('sim_bad_day_overload', sim_bad_day, args: ['--scenario', 'overload', '--seeds', get_option('b_sanitize').contains('address') ? '2' : '12'],
   suite: ['sim', 'whole'], timeout: 600)
 foreach name, program : { 'harmless': sim_harmless, 'bad_day': sim_bad_day }
-  test('sim_@0@_lcores'.format(name), program, args: ['--scenario', 'lcores'], suite: 'long', timeout: 10800)
+  test('sim_@0@_lcores'.format(name), program, args: ['--scenario', 'lcores'], suite: ['long', 'apart'], timeout: 10800)
 endforeach
-test('sim_bad_day_all', sim_bad_day, suite: 'long', timeout: 10800)
+test('sim_bad_day_all', sim_bad_day, suite: ['long', 'apart'], timeout: 10800)
 test('sim_bad_day_overload_all', sim_bad_day, args: ['--scenario', 'overload'], suite: 'long', timeout: 600)
 # The search for harm, on the same machines.
 harm_users = shared_library('harm_users', 'harm/user.c', 'harmless/sockets.c', include_directories: [inc, harness_inc],
