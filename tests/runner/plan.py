@@ -329,7 +329,8 @@ LONG = [
     program("long", f"tests/package/install.sh {OPTIMISED}", 0, "optimised packages", pace=Pace.QUIET, limit_s=LONG_LIMIT_S),
     *(program("long", f"tests/system/{name}.py --sanitized", 0, "sanitized programs", "build/clang", build="debug", pace=Pace.QUIET)
       for name in ("gateway", "gateway_calls", "gateway_limits")),
-    *(replace(program("long", line, 0, "benchmarks", "build/clang", "imitated card", "crate", pace=Pace.QUIET, limit_s=LONG_LIMIT_S), name=f"{line}, alone")
+    *(replace(program("long", line, 0, "benchmarks", "guarded programs", "build/clang", "imitated card", "crate",
+                      pace=Pace.QUIET, limit_s=LONG_LIMIT_S), name=f"{line}, alone")
       for line in LONG_PROGRAMS),  # some are jobs of system too, and a name chooses the log
 ]
 
