@@ -15,6 +15,8 @@ void rn_doctor_upgrade(const struct rn_span *s, struct rn_finding *f) {
   }
   rn_found(f, RN_CHECK_NOTE, "the installed programs have changed, and %s runs: a restart is due",
            version);
-  rn_wanted(f, "a restart; until then, rpcnetctl upgrade replaces all but the data plane");
+  rn_wanted(
+      f,
+      "a restart; between compatible versions, rpcnetctl upgrade replaces all but the data plane");
   rn_command(f, RN_DOCTOR_RESTART);
 }
